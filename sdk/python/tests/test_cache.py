@@ -662,8 +662,8 @@ def test_such_a_setting_counts_in_a_module_that_is_imported_after_the_first_call
     print(raygo.get(call.remote(settings.read)))
     """
     for limit in (1, 20):
-        module = f"import os\nLIMIT = {limit} if os.getenv('MODE') else None\ndef read(): return LIMIT"
-        write(project.folder, {"settings.py": module})
+        module = "import os\nLIMIT = None\nif os.getenv('MODE'): from quick import LIMIT\ndef read(): return LIMIT"
+        write(project.folder, {"settings.py": module, "quick.py": f"LIMIT = {limit}"})
         project.run(script)
         assert project.out == f"{limit}\n"
 

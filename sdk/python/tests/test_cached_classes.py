@@ -161,7 +161,7 @@ def test_equal_classes_stay_apart_although_they_differ_only_later(project):
     for _ in range(2):
         project.run(script)
         assert project.out == "[1, 2]\n"
-    assert "reused 2 calls" in project.err
+    assert "reused 1 call" in project.err and "define that once" in project.err
 
 
 def test_a_result_with_the_class_of_another_task_is_not_cached(project):
@@ -180,7 +180,7 @@ def test_a_result_with_the_class_of_another_task_is_not_cached(project):
     for _ in range(2):
         assert project.run(script) == ["same"]
         assert project.out == "True\n"
-    assert "another task has defined the class of the Pair" in project.err
+    assert "its result has a Pair, whose class another task has defined" in project.err
 
 
 def test_a_notebook_that_defines_a_class_again_reuses_its_results(project):
@@ -192,8 +192,46 @@ class Pair:
 ref = cached(lambda: ran("make") or Pair(1)).remote()
 print(raygo.get(ref) == Pair(1), raygo.get(raygo.remote(lambda pair: pair == Pair(1)).remote(ref)))
 """
-    assert project.run("del __file__" + cell * 2) == ["make"]
+    history = "_ih = []"  # as IPython keeps it
+    assert project.run(history + f"\n_ih.append(''){cell}" * 2) == ["make"]
     assert project.out == "True True\n" * 2
+
+
+def test_the_classes_of_two_saved_models_stay_apart(project):
+    train = """
+    import cloudpickle
+
+    class Model:
+        rate = int(os.environ["RATE"])
+
+    raygo.put(Model())
+    with open(f"model{Model.rate}.pkl", "wb") as file:
+        cloudpickle.dump(Model(), file)
+    """
+    compare = """
+    import pathlib, pickle
+    load = cached(lambda path: pickle.loads(pathlib.Path(path).read_bytes()))
+    same = cached(lambda model: model)
+    print([model.rate for model in raygo.get([same.remote(load.remote(f"model{n}.pkl")) for n in (2, 3)])])
+    """
+    for rate in "23":
+        project.run(train, "train.py", RATE=rate)
+    for _ in range(2):
+        project.run(compare)
+        assert project.out == "[2, 3]\n"
+    assert "reused 4 calls" in project.err
+
+
+def test_rows_of_a_library_s_tuples_are_reused_in_any_order(project):
+    script = """
+    import pandas as pd
+    same = cached(lambda row: ran("same") or row)
+    frames = [pd.DataFrame({"x": [int(x)]}) for x in os.environ["XS"]]
+    print([raygo.get(same.remote(row)).x for frame in frames for row in frame.itertuples()])
+    """
+    assert len(project.run(script, XS="123")) == 3
+    assert project.run(script, XS="32") == []
+    assert project.out == "[3, 2]\n"
 
 
 def test_an_actor_of_an_earlier_run_takes_a_cached_instance_and_a_passed_one_for_equal():

@@ -33,10 +33,10 @@ def main() -> None:
     sys.meta_path.insert(0, DriversSDK())
     from raygo._env import _imports, _ray_name
     from raygo._libraries import _importer
-    from raygo._objects import _class_ids
+    from raygo._objects import _class_names
     from raygo._worker import _worker
 
-    _class_ids.is_worker = True
+    _class_names.is_worker = True
     if any(map(start["env"].get, ("work_urls", "modules_urls", "own"))):
         from raygo._env import _urls
 

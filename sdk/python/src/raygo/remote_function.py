@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, ov
 from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
 from raygo._env import _edits, _late, _runtime_env, _threads
-from raygo._objects import _cached, _class_ids, _session, _values
+from raygo._objects import _cached, _class_names, _session, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -45,7 +45,7 @@ class RemoteFunction(Generic[Handle]):
         self._cutter = None if options.get("memoize") else source.cutter
         if isinstance(options.get("memoize"), str):
             _cached.variables[_cached.WATCH_FILES] = "1"
-            _class_ids.digest = _digest_of
+            _class_names.digest = _digest_of
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's

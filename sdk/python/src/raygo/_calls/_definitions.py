@@ -250,13 +250,15 @@ class ScriptOnly(_WithoutSetup):
 
 
 def digest_of(cls: type) -> str:
-    """Hash a class alike in each run. Return "" if it is a library's, or cannot be compared."""
+    """Hash a class alike in each run. Return "" if it is a library's, leads to a ref, or cannot be compared."""
     if not _own_code.is_own(cls.__module__) and not _is_made_for_user(cls):
         return ""
+    walk = ScriptOnly(lambda _ref: None, cls)
     try:
-        return hashlib.sha256(ScriptOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:24]
+        whole = walk.whole(cls)
     except IncomparableError:
         return ""
+    return "" if walk.refs else hashlib.sha256(whole).hexdigest()[:24]
 
 
 class CodeOnly(_WithoutSetup):

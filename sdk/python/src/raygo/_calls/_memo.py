@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import inspect
@@ -10,15 +11,15 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Mapping
+from typing import Any
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
-from raygo._env import _edits, _runtime_env, _search
-from raygo._objects import _class_ids, _reducers, _repeatable, _store, _values
+from raygo._env import _edits, _runtime_env
+from raygo._objects import _class_names, _reducers, _repeatable, _store, _values
 from raygo._objects._cached import UNSTEADY_VARIABLES, is_of_script
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
@@ -50,7 +51,7 @@ class Memo:
         flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
         self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
         self._known: dict[object, bytes] = {}
-        self._variables = tuple(_variables(options.get("runtime_env") or {}))
+        self._variables = tuple(_edits.given_variables(options.get("runtime_env") or {}))
         # This is None if the function cannot be compared.
         self._digest: bytes | None = None
         self._refs: list[ObjectRef[Any]] = []
@@ -67,7 +68,7 @@ class Memo:
         walk = _Key(functools.partial(_content_of, session), root=function)
         whole = walk.whole(function)
         own_env = options.get("runtime_env") or {}
-        around = _surroundings(walk) | _environment(own_env)
+        around = _surroundings(walk, self._variables) | _environment(own_env)
         around["Python's version"] = sys.implementation.cache_tag
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
@@ -84,7 +85,7 @@ class Memo:
         self.definition = {
             _wire.MEMO_PARTS: shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
             _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
-            _wire.MEMO_IMPORTS: has_unknown_import or _may_differ_in_workers(walk.modules.values(), own_env),
+            _wire.MEMO_IMPORTS: has_unknown_import or any(map(_edits.may_be_outdated, walk.modules.values())),
         }
 
     def _warn(self, why: str) -> None:
@@ -123,7 +124,7 @@ class _Key(Reach):
 
     def _of_class(self, cls: type) -> bytes:
         digest = super()._of_class(cls)
-        name = _class_ids.name_of(cls) if is_of_script(cls) else ""
+        name = _class_names.for_key(cls) if is_of_script(cls) else ""
         return self._ordered("named", [digest, name.encode(errors="backslashreplace")]) if name else digest
 
 
@@ -148,19 +149,16 @@ class _Arguments(_Key):
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
-    """Hash an argument. If the `variables` of workers may select other settings in its modules, those count whole."""
     whole = walk.whole(value)
-    around = _surroundings(walk)
-    if variables and walk.modules:
-        sources = {name: _read(file, variables) for name, file in sorted(walk.modules.items())}
-        if any(source.names_variable for source in sources.values()):
-            around |= {name: source.digest for name, source in sources.items()}
+    around = _surroundings(walk, variables)
     return hashlib.sha256(whole + walk.digest(around) if around else whole).digest()
 
 
-def _surroundings(walk: Reach) -> dict[str, Any]:
-    """Return what the code of a walk may read from its process. Workers inherit all that from the program."""
+def _surroundings(walk: Reach, variables: tuple[str, ...]) -> dict[str, Any]:
+    """Return what the code of a walk may read from its process. Workers inherit that, and have `variables` too."""
     found: dict[str, Any] = {}
+    if variables and _edits.names_any(walk.modules.values(), variables):  # Such results depend on all modules.
+        found["whether its modules name env_vars"] = True
     if not walk.words.isdisjoint(_READS_VARIABLES):
         spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
         names = sorted(spelled.intersection(os.environ))
@@ -182,50 +180,15 @@ def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
     found = {}
     for name, file in sorted(files.items()):
         if _edits.may_be_outdated(file):
-            found[f"the file of {name}, edited during a run"] = _read(file, ()).digest
+            with contextlib.suppress(OSError), open(file, "rb") as source:
+                found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
     return found
-
-
-def _may_differ_in_workers(reached: Iterable[str], own_env: Mapping[str, Any]) -> bool:
-    """Say whether workers may make other settings and imports of the user's modules than this process has.
-
-    That is so if a `reached` one was edited, or if any names one of the env_vars.
-    """
-    if any(map(_edits.may_be_outdated, reached)):
-        return True
-    names = tuple(_variables(own_env))
-    files = _search.own_modules(sys.modules.copy()).values() if names else ()
-    return any(_read(file, names).names_variable for file in files)
-
-
-class _Source(NamedTuple):
-    digest: bytes
-    names_variable: bool
-
-
-def _read(file: str, variables: tuple[str, ...]) -> _Source:
-    try:
-        return _read_version(file, os.stat(file).st_ctime_ns, variables)
-    except OSError:
-        return _Source(b"", False)
-
-
-@functools.lru_cache(_MAX_KNOWN)
-def _read_version(file: str, _version: int, variables: tuple[str, ...]) -> _Source:
-    with open(file, "rb") as source:
-        text = source.read()
-    return _Source(hashlib.sha256(text).digest(), any(name.encode(errors="replace") in text for name in variables))
-
-
-def _variables(own_env: Mapping[str, Any]) -> dict[str, str]:
-    variables = _runtime_env.current().get("env_vars", {}) | own_env.get("env_vars", {})
-    return {name: value for name, value in variables.items() if not name.startswith(UNSTEADY_VARIABLES)}
 
 
 def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
     """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
     of_job = _runtime_env.current()
-    found = {f"env_vars[{name!r}]": value for name, value in _variables(own).items()}
+    found = {f"env_vars[{name!r}]": value for name, value in _edits.given_variables(own).items()}
     fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job} | dict(own)
     return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
 
@@ -236,7 +199,8 @@ def _content_of(session: Session, ref: ObjectRef[Any]) -> bytes | None:
         return None
     if ref not in _puts:
         walk = _Key(functools.partial(_content_of, session))
-        digest = _with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]], tuple(_variables({})))
+        value = _store.get(session, [ref], None)[0]
+        digest = _with_surroundings(walk, ["put", value], tuple(_edits.given_variables({})))
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
         _puts[ref] = digest

@@ -1,16 +1,18 @@
-"""Tells which of a program's modules were edited while it ran. Its processes may have different versions of those."""
+"""Tells which modules may differ among a program's processes: those edited while it ran, or that read env_vars."""
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import json
 import os
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 from raygo import _platform
-from raygo._env import _late, _parent, _search
+from raygo._env import _late, _parent, _runtime_env, _search
 from raygo._objects import _cached
 
 _JOB, _PROGRAM = "RAYGO_JOB_BEGAN", "RAYGO_PROGRAM_BEGAN"  # variables of workers
@@ -76,3 +78,25 @@ def job_folder() -> str:
 def spellings_of_job_folder() -> tuple[str, str]:
     """Return that folder, also without its links."""
     return job_folder(), os.path.join(os.path.realpath(job_folder()), "")
+
+
+def given_variables(own_env: Mapping[str, Any]) -> dict[str, str]:
+    """Return the env_vars that the user has given to this process's calls, with a function's own."""
+    given = _runtime_env.current().get("env_vars", {}) | own_env.get("env_vars", {})
+    return {name: value for name, value in given.items() if not name.startswith(_cached.UNSTEADY_VARIABLES)}
+
+
+def names_any(files: Iterable[str], variables: tuple[str, ...]) -> bool:
+    """Say whether a source file has the name of a variable. A process with that may make other settings of it."""
+    for file in files:
+        with contextlib.suppress(OSError):
+            if _names_any(file, os.stat(file).st_ctime_ns, variables):
+                return True
+    return False
+
+
+@functools.lru_cache(1024)
+def _names_any(file: str, _version: int, variables: tuple[str, ...]) -> bool:
+    with open(file, "rb") as source:
+        text = source.read()
+    return any(name.encode(errors="replace") in text for name in variables)

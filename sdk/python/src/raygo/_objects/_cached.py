@@ -2,7 +2,7 @@
 
 A class of a script travels by value, with an ID that is new in each run. A later run would take the class in such a
 result for another one than its own, and `isinstance` and `==` would fail. So these results have the class's name for
-an ID: see `_class_ids`.
+an ID: see `_class_names`.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import pickle
 import sys
 from typing import Any
 
-from raygo._objects import _class_ids, _reducers, _values
+from raygo._objects import _class_names, _reducers, _values
 
 _HEAP_TYPE = 1 << 9  # in the __flags__ of a class that was made at run time
 _MARK = b"cached"  # follows the pickle of a cached result
@@ -27,7 +27,7 @@ UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
 variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
-# A class of another task that `encode` has met. No later run could find that. Its reader empties this.
+# A class of another process that `encode` has met, and that no later run could find. Its reader empties this.
 unnamed: list[str] = []
 
 
@@ -41,13 +41,12 @@ class _Pickler(_values.Pickler):
         reduced = super().reducer_override(value)
         if not isinstance(value, type) or reduced is NotImplemented or len(reduced) < 6:
             return reduced
-        name = _class_ids.name_of(value)
-        if not name:
-            if _reducers.is_copy(value):
-                unnamed[:] = [value.__name__]
-            return reduced
-        make, (*definition, _id, extra), *rest = reduced
-        return make, (*definition, name, extra), *rest
+        name = _class_names.of(value)
+        if name == _class_names.UNKNOWN and _reducers.is_copy(value):
+            unnamed[:] = [value.__name__]
+        make, (*definition, id, extra), *rest = reduced
+        is_named = name not in ("", _class_names.UNKNOWN)
+        return make, (*definition, name if is_named else id.removesuffix(name), extra), *rest
 
 
 def encode(value: Any) -> _values.Encoded:
@@ -83,6 +82,6 @@ def find_class(module: str, name: str, outline: list[str], definition: bytes) ->
     for part in name.split("."):
         at_path = getattr(at_path, "__dict__", {}).get(part)
     for cls in (at_path, _reducers.received.get(f"{module}.{name}")):
-        if isinstance(cls, type) and _class_ids.fields(cls) == outline:
+        if isinstance(cls, type) and _class_names.fields(cls) == outline:
             return cls
     return pickle.loads(definition)

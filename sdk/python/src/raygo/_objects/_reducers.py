@@ -15,7 +15,7 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _lazy_imports, _tensors
+from raygo._objects import _annotations, _class_names, _lazy_imports, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -157,6 +157,8 @@ def of_class(cls: type, reduced: Any) -> Any:
     if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
         # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
         args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
+    if make.__name__.startswith("_make_skeleton_"):
+        args = (*args[:-2], _class_names.for_pickle(cls, args[-2]), args[-1])
     return make, args, (reduced[5], reduced[2], full_name(cls)), None, None, _set_class
 
 

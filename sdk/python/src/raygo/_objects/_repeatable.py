@@ -18,10 +18,9 @@ import os
 import re
 import sys
 import zlib
-from collections.abc import Iterator
 from typing import Any
 
-from raygo._objects import _class_ids
+import cloudpickle
 
 _MAX_ROLL = 1 << 20  # bytes, at nine for each process
 
@@ -56,15 +55,18 @@ def begin(job: str, folder: str, roll: str | None = None) -> None:
     ordinal = _enrol(roll, program) if roll else 1
     if ordinal is None:
         return  # random IDs only keep a restart from recognizing some calls
-    pid = os.getpid()
+    module, pid = cloudpickle.cloudpickle, os.getpid()
+    random_id = module._get_or_create_tracker_id
 
-    def stems(cls: Any) -> Iterator[str]:
-        if os.getpid() != pid:  # a fork would count alike
-            return _class_ids.random_stems(cls)
-        stem = f"{job}:{program}.{ordinal}:{cls.__module__}.{cls.__name__}:{_outline(cls):08x}"
-        return (f"{stem}#{n}" for n in itertools.count())
+    def id_of(cls: Any) -> Any:
+        if cls not in module._DYNAMIC_CLASS_TRACKER_BY_CLASS and os.getpid() == pid:  # a fork would count alike
+            stem = f"{job}:{program}.{ordinal}:{cls.__module__}.{cls.__name__}:{_outline(cls):08x}"
+            names = (f"{stem}#{n}" for n in itertools.count())
+            while module._lookup_class_or_track(next(names), cls) is not cls:
+                pass  # another class has that name
+        return random_id(cls)
 
-    _class_ids.stems = stems
+    module._get_or_create_tracker_id = id_of
 
 
 def _enrol(roll: str, program: str) -> int | None:

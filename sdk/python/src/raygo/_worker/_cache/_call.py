@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
-from raygo._env import _search
+from raygo._env import _edits, _search
 from raygo._objects import _cached, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
@@ -131,8 +131,8 @@ class Call:
             raise IncomparableError(use.problem)
         if _cached.unnamed:
             raise IncomparableError(
-                f"another task has defined the class of the {_cached.unnamed[0]} in its result: define that at the "
-                "top level"
+                f"its result has a {_cached.unnamed[0]}, whose class another task has defined, or the script more than "
+                "once: define that once, at the top level"
             )
         returned = _named_in([result])
         is_one_path = isinstance(result, (str, os.PathLike))
@@ -158,7 +158,7 @@ class Call:
             else:
                 continue
             has_relative |= not os.path.isabs(name)
-        if function.needs_all_modules:
+        if function.needs_all_modules or _names_variable(len(sys.modules)):
             blocks += _modules_block()
         if any(map(_conditions.is_in_job, returned)):
             wanted.add((PLACE, "the job's folder, which its result names,"))
@@ -198,6 +198,13 @@ def _modules_block() -> bytes:
         block = _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
         _described = list(modules.values()), block
     return block
+
+
+@functools.lru_cache(1)
+def _names_variable(_module_count: int) -> bool:
+    """Say whether a module of this worker may have other settings and imports than the driver's, by the env_vars."""
+    names = tuple(_edits.given_variables({}))
+    return bool(names) and _edits.names_any(_search.own_modules(sys.modules.copy()).values(), names)
 
 
 @functools.cache

@@ -1,0 +1,165 @@
+"""Names the classes that travel by value, so that a cached result finds them again in a later run.
+
+cloudpickle tells such classes apart by IDs, which are new in each run. raygo's pickles add a *name* to the ID, which
+every run of the script gives alike, and to one class only. A cached result has only the names, and the key of its call
+has them too. So if a result is reused, each name stands for a class with the content that the call has had.
+"""
+
+from __future__ import annotations
+
+import contextvars
+import enum
+import inspect
+import sys
+import weakref
+import zlib
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+from cloudpickle import cloudpickle
+
+# This begins each name. Alone, it is the name of a class that no later run could find.
+UNKNOWN = "|"
+_MAX_NAMES = 1 << 16
+_MAX_TWINS = 16  # classes that equal an earlier one. A definition that has made more is not worth hashing again.
+
+# A worker names no classes, since the tasks that it runs differ between runs.
+is_worker = False
+# This hashes a class, or returns "" if it cannot. It is set once a function has a version, as other programs need none.
+digest: Callable[[type], str] | None = None
+
+_names: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
+# The class of each name: this process's own, or else the latest copy.
+_classes: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
+# The names that this process has given, each with the number of the notebook's cell that was running.
+_given: dict[str, int] = {}
+_twins: Counter[str] = Counter()  # by the names of `_given`, without their digests
+# The classes that cached results have, and those of them that no other pickle has brought so far.
+_in_results: weakref.WeakSet[type] = weakref.WeakSet()
+_unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
+_is_hashing = contextvars.ContextVar("raygo_is_hashing", default=False)
+
+_track = cloudpickle._lookup_class_or_track
+_id_by_class = cloudpickle._DYNAMIC_CLASS_TRACKER_BY_CLASS
+_class_by_id = cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID
+
+
+def of(cls: type) -> str:
+    """Return the name of a class that travels by value. It is "" if a cached result may keep the class's ID."""
+    if cls not in _names:
+        _names.setdefault(cls, _new_name(cls))
+    return _names[cls]
+
+
+def for_pickle(cls: type, id: str) -> str:
+    """Return what stands in a pickle for the ID of a class."""
+    return of(cls) if cls in _unclaimed else id + of(cls)
+
+
+def for_key(cls: type) -> str:
+    """Return what a cached result would have of a class: its name, or the ID that it has had in a stored pickle."""
+    return of(cls) or ("" if _is_row(cls) else _id_by_class.get(cls, ""))
+
+
+def fields(cls: Any) -> list[str]:
+    """List the fields of a class. One with other fields could not hold the instances of this one."""
+    if isinstance(cls, enum.EnumMeta):
+        return list(cls.__members__)
+    for attribute in ("__dataclass_fields__", "_fields", "__slots__"):
+        names = inspect.getattr_static(cls, attribute, None)
+        if type(names) in (dict, list, tuple) and names:
+            return [str(name) for name in names]
+    return []
+
+
+def _is_row(cls: type) -> bool:
+    """Say whether it is a library's tuple, whose class nobody compares. pandas' `itertuples` makes one each time."""
+    return issubclass(cls, tuple) and "-packages/" in str(getattr(sys.modules.get(cls.__module__), "__file__", ""))
+
+
+def _new_name(cls: type) -> str:
+    if _is_row(cls):
+        return ""
+    outline = zlib.crc32(" ".join(fields(cls)).encode(errors="backslashreplace"))
+    definition = f"{UNKNOWN}{cls.__module__}.{cls.__qualname__}:{outline:08x}:"
+    if is_worker or len(_given) >= _MAX_NAMES or _twins[definition] >= _MAX_TWINS:
+        return UNKNOWN
+    name = definition + _digest(cls)
+    cell = len(cells) if type(cells := vars(sys.modules["__main__"]).get("_ih")) is list else 0
+    takes_over = _given.get(name, cell) != cell and _is_redefinition(cls, name)
+    with cloudpickle._DYNAMIC_CLASS_TRACKER_LOCK:
+        if cls in _names:  # Another thread was first.
+            return _names[cls]
+        if name in _given and not takes_over:
+            _twins[definition] += 1
+            return UNKNOWN
+        if (former := _classes.get(name)) and takes_over:
+            _names[former] = UNKNOWN
+        _given[name], _classes[name], _names[cls] = cell, cls, name
+    return name
+
+
+def _is_redefinition(cls: type, name: str) -> bool:
+    """Say whether a class stands in the place of the one that has this name, and equals it, as if a cell ran again."""
+    at_path: Any = sys.modules.get(cls.__module__)
+    for part in cls.__qualname__.split("."):
+        at_path = getattr(at_path, "__dict__", {}).get(part)
+    former, content = _classes.get(name), _digest_in(name)
+    return at_path is cls and bool(content) and (former is None or _digest(former) == content)
+
+
+def _digest_in(name: str) -> str:
+    return name.rpartition(":")[2]
+
+
+def _digest(cls: type) -> str:
+    if digest is None or _is_hashing.get():  # An object that the class leads to may pickle it.
+        return ""
+    token = _is_hashing.set(True)
+    try:
+        return digest(cls)
+    finally:
+        _is_hashing.reset(token)
+
+
+def _class_for(id_and_name: str | None, new: Any) -> Any:
+    """Return this process's class for the one in a pickle. That is `new` if it has none."""
+    id, mark, rest = (id_and_name or "").partition(UNKNOWN)
+    name = mark + rest
+    if not name:
+        cls = _track(id_and_name, new)
+        if cls is new and isinstance(cls, type):  # as from a file or a result, whose ID for it is the same in each run
+            _names[cls] = ""
+        return cls
+    with cloudpickle._DYNAMIC_CLASS_TRACKER_LOCK:
+        return _by_id(id, name, new) if id else _by_name(name, new)
+
+
+def _by_name(name: str, new: type) -> type:
+    cls = _classes.setdefault(name, new)
+    if cls is new:
+        _names[cls] = name
+        _unclaimed.add(cls)
+    _in_results.add(cls)
+    return cls
+
+
+def _by_id(id: str, name: str, new: type) -> type:
+    if id in _class_by_id:
+        known: type = _class_by_id[id]
+        return known
+    cls = _classes.get(name)
+    # A cached result does not say which run's class it means. So the one that it has got stands for all equal ones.
+    if cls is None or not (cls in _unclaimed or (cls in _in_results and _digest_in(name))):
+        if name != UNKNOWN and (cls is None or name not in _given):
+            _classes[name] = new
+        cls = new
+    if cls is new or cls in _unclaimed:
+        _unclaimed.discard(cls)
+        _id_by_class[cls], _names[cls] = id, name
+    _class_by_id[id] = cls
+    return cls
+
+
+cloudpickle._lookup_class_or_track = _class_for
