@@ -15,6 +15,8 @@ const (
 	// classifyAfter delays the check whether a result must be saved. One that is freed sooner is not
 	// worth saving.
 	classifyAfter = 2 * time.Second
+	// classifyPause is the least time between two checks, since one may look at all of the job.
+	classifyPause = 500 * time.Millisecond
 )
 
 // saves decides which objects of a job with a log go to disks, and to which. The log records each such copy, so the
@@ -28,10 +30,10 @@ type saves struct {
 	// wanted has the objects that must be saved, and where.
 	wanted map[raygo.ObjectID]safety
 
-	// unclassified has the stored objects of which classify has yet to decide whether they must be saved.
-	// classifyAll makes it check every stored object, which is necessary at first and whenever lineage
-	// has lost an argument. timed is true while the timer for classify is set.
-	unclassified map[raygo.ObjectID]bool
+	// unclassified has the stored objects of which classify has yet to decide whether they must be saved, and
+	// when that is due. classifyAll makes it check every stored object, which is necessary at first and whenever
+	// lineage has lost an argument. timed is true while the timer for classify is set.
+	unclassified map[raygo.ObjectID]time.Time
 	classifyAll  bool
 	timed        bool
 
@@ -59,7 +61,7 @@ type copyAt struct {
 
 func newSaves(o *Owner) saves {
 	return saves{
-		o: o, wanted: map[raygo.ObjectID]safety{}, unclassified: map[raygo.ObjectID]bool{},
+		o: o, wanted: map[raygo.ObjectID]safety{}, unclassified: map[raygo.ObjectID]time.Time{},
 		disks: map[string]*disk{}, pending: map[copyAt]bool{},
 	}
 }
@@ -164,7 +166,7 @@ func (s *saves) review(obj *job.Object) {
 	case !obj.HasBytes() || obj.Lost():
 		if obj.LineagePins > 0 && obj.HasBytes() && obj.Irreplaceable() {
 			s.classifyAll = true
-			s.classifyLater()
+			s.classifyIn(classifyAfter)
 		}
 		delete(s.wanted, obj.ID)
 		delete(s.unclassified, obj.ID)
@@ -172,22 +174,47 @@ func (s *saves) review(obj *job.Object) {
 	case obj.Put && s.o.Mode().AllLasts() && !msg.IsMedium(obj.Value.Size):
 		s.o.copies.secure(obj, besideLog)
 	default:
-		s.unclassified[obj.ID] = true
-		s.classifyLater()
+		s.classifyLater(obj.ID)
 	}
 }
 
-func (s *saves) classifyLater() {
+// classifyLater gives an object its own classifyAfter, whenever the timer is next due for others.
+func (s *saves) classifyLater(id raygo.ObjectID) {
+	if _, waits := s.unclassified[id]; !waits {
+		s.unclassified[id] = s.o.g.step.Now.Add(classifyAfter)
+	}
+	s.classifyIn(classifyAfter)
+}
+
+func (s *saves) classifyIn(d time.Duration) {
 	if !s.timed {
 		s.timed = true
-		s.o.after(classifyAfter, func() {
+		s.o.after(d, func() {
 			s.timed = false
 			s.classify()
 		})
 	}
 }
 
-// classify decides which of the unclassified objects must be saved, and queues them for the disks.
+// takeDue removes the unclassified objects that are due, and returns them by ID. It sets the timer for the others.
+func (s *saves) takeDue() (ids []raygo.ObjectID) {
+	next := classifyAfter
+	for id, due := range s.unclassified {
+		if left := due.Sub(s.o.g.step.Now); left > 0 {
+			next = min(next, left)
+			continue
+		}
+		ids = append(ids, id)
+		delete(s.unclassified, id)
+	}
+	if len(s.unclassified) > 0 {
+		s.classifyIn(max(next, classifyPause))
+	}
+	slices.SortFunc(ids, job.ByObjectID)
+	return ids
+}
+
+// classify decides which of the objects that are due must be saved, and queues them for the disks.
 func (s *saves) classify() {
 	if !s.begun || (!s.o.Mode().IsDetached() && s.o.State.KeptAlive() == 0) {
 		return
@@ -196,15 +223,13 @@ func (s *saves) classify() {
 	if s.classifyAll {
 		for obj := range state.Objects {
 			if obj.HasBytes() {
-				s.unclassified[obj.ID] = true
+				s.unclassified[obj.ID] = s.o.g.step.Now
 			}
 		}
 	}
-	ids := slices.SortedFunc(maps.Keys(s.unclassified), job.ByObjectID)
 	s.classifyAll = false
-	clear(s.unclassified)
 	var lasts func(*job.Object) bool
-	for _, id := range ids {
+	for _, id := range s.takeDue() {
 		obj := state.Object(id)
 		if obj == nil || !obj.HasBytes() || obj.Lost() || s.isWanted(id) || !obj.Irreplaceable() {
 			continue
@@ -214,10 +239,9 @@ func (s *saves) classify() {
 		}
 		switch {
 		case !lasts(obj): // It may yet be passed to a detached actor.
-			s.unclassified[id] = true
-			s.classifyLater()
+			s.classifyLater(id)
 		case s.o.backups.needsCopy(obj) && s.o.outlivesPowerCut(): // Any two disks will do.
-			s.unclassified[id] = true
+			s.unclassified[id] = s.o.g.step.Now
 			s.o.backups.addValues(0, id)
 		default:
 			s.o.copies.secure(obj, besideLog)
