@@ -82,12 +82,28 @@ func (t *Table) AskActors() {
 	}
 }
 
-// IsChildQueued reports whether the last private call of a task waits for a slot, or is at a busy actor.
+// IsChildQueued reports whether the last private call of a task waits for a slot, or is at a busy actor. A call that
+// lacks an argument stands in the queue of the call that makes it.
 func (t *Table) IsChildQueued(parent raygo.TaskID) bool {
 	children := t.childrenOf(parent)
 	if len(children) == 0 {
 		return false
 	}
-	last := children[len(children)-1]
-	return last.phase == isReady || (last.route != nil && last.route.isActorBusy)
+	for c := children[len(children)-1]; c != nil; c = c.awaitedCall() {
+		if c.phase == isReady || (c.route != nil && c.route.isActorBusy) {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitedCall returns an earlier call that has yet to make an argument of this one, or nil.
+func (c *call) awaitedCall() *call {
+	t := c.class.t
+	for _, id := range c.submit.Deps {
+		if maker := t.calls[id.Task()]; maker != nil && t.state.Object(id).Value.Kind == msg.None {
+			return maker
+		}
+	}
+	return nil
 }
