@@ -127,6 +127,7 @@ func (t *Table) submitPublished(c *call, why msg.Detour) {
 	r := c.submit
 	for _, id := range r.Deps {
 		if o := t.state.Object(id); o.Value.Kind != msg.None {
+			t.noteSharing(o)
 			t.share(o)
 		}
 	}
