@@ -45,7 +45,8 @@
 //     caller. A route has no window, so a crash can interrupt all its calls.
 //   - Bytes of values: medium ones stay in stores beyond maxCarried (medium.go). The owner takes all that is published.
 //     If that exceeds its room, it has nothing more kept private (msg.Limits).
-//   - Equal arguments: a repeated one is stored if it would cross the network, so its call goes to the owner.
+//   - Equal arguments: a repeated one is stored if it would cross the network or pile up, so its call goes to the
+//     owner.
 //   - Concurrent calls of a function, and the time to be placed: such calls are never private.
 //   - Blocked parents: the executor asks the table, as it asks the owner, whether their calls are queued (backlog.go).
 //   - Backpressure of streams: the table's state gives the credit.

@@ -20,6 +20,9 @@ const (
 	maxCarried = 28 << 20
 	// maxArguments bounds the medium arguments in a table's calls.
 	maxArguments = 8 << 20
+	// Beyond maxRepeated of them a repeated one is stored. If the calls were published, each would take its own copy to
+	// the owner and its log, where one object would have done.
+	maxRepeated = 1 << 20
 	// maxCarriedToTable leaves room for small values. A table that stays half full gives its values to the owner.
 	maxCarriedToTable = maxBytes / 4 * 3
 	// sharingMemory is how long it counts against a class that one of its medium results was published.
@@ -165,8 +168,9 @@ func (cl *class) notePublished(r *msg.Submit) {
 }
 
 // InlinesArguments reports whether the medium arguments of a call should stay in the call, because it is likely to go
-// straight to its actor. One that isRepeated stays only if it crosses no network, or if there is no other way. It
-// also stays in the call of a generator, such as a request of Serve, all of whose items would else pass the owner.
+// straight to its actor. One that isRepeated stays only if it crosses no network and few calls wait, or if there is no
+// other way. It also stays in the call of a generator, such as a request of Serve, all of whose items would else pass
+// the owner.
 func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeated bool) bool {
 	kind := t.run.Caller(proc)
 	_, off := t.host.Off()
@@ -184,5 +188,6 @@ func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeate
 	case cl.sharing.rests(), t.state.Load.Args >= maxArguments, t.step.Now.Before(cl.storesArgumentsUntil):
 		return false
 	}
-	return !cl.trust.rests() && (!isRepeated || spec.Options.Generator || t.step.Now.After(cl.remoteUntil))
+	mayRepeat := t.step.Now.After(cl.remoteUntil) && t.state.Load.Args < maxRepeated
+	return !cl.trust.rests() && (!isRepeated || spec.Options.Generator || mayRepeat)
 }
