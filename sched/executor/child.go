@@ -13,6 +13,10 @@ import (
 // CPU meanwhile would keep the child waiting, so the CPU is kept from such tasks for a moment.
 const childWait = 10 * time.Millisecond
 
+// worthAProcess is how long a class's short tasks must have run, for each blocked worker, before they may start another
+// process on such a CPU. It is about what the start of a process costs.
+const worthAProcess = 500 * time.Millisecond
+
 // awaitChild keeps the CPU of a worker that has just blocked.
 func (w *worker) awaitChild() {
 	x := w.x
@@ -28,12 +32,25 @@ func (w *worker) mayBeChild(cl *Class, next msg.NextTask) bool {
 	return w.job == cl.job && next.Depth > w.queue[0].Depth
 }
 
+// mayTakeKeptCPU reports whether the class's tasks are short enough for a CPU that is kept for a child. One that finds
+// no idle worker is not: it holds the CPU while a process starts, and the blocked tasks cannot resume. When they do,
+// they block again and the next process starts. That pays only for a class with much work.
+func (cl *Class) mayTakeKeptCPU() bool {
+	if cl.runs == 0 || cl.mean >= childWait {
+		return false
+	}
+	if cl.job.hasWorker(cl.workerKind(), idle) {
+		return true
+	}
+	waiting := cl.x.count(func(w *worker) bool { return w.state == blocked && w.job == cl.job })
+	return time.Duration(cl.runs)*cl.mean >= time.Duration(waiting)*worthAProcess
+}
+
 // delaysChild reports whether a task of the class, which fits, would take a CPU that is kept for a
 // child. It then asks for a step at the time when that ends.
 func (cl *Class) delaysChild(next msg.NextTask) bool {
 	x := cl.x
-	short := cl.runs > 0 && cl.mean < childWait
-	if short || cl.demand.cpu == 0 || !x.step.Now.Before(x.childUntil) {
+	if cl.demand.cpu == 0 || !x.step.Now.Before(x.childUntil) || cl.mayTakeKeptCPU() {
 		return false
 	}
 	var kept raygo.Quantity

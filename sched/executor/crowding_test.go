@@ -26,3 +26,21 @@ func TestBlockedParentsGetMoreProcessesOnlyAfterPauses(t *testing.T) {
 	child := r.assign(cl, 1)
 	r.expect("a child starts at once", r.last().Task, child)
 }
+
+func TestShortTasksStartAProcessOnAKeptCPUOnlyAfterMuchWork(t *testing.T) {
+	const run = childWait / 2
+	for runs, wantWorkers := range map[int]int{1: 1, int(worthAProcess / run): 2} {
+		r := newRig(t, 1)
+		cl := r.class()
+		for range runs {
+			r.assign(cl, 0)
+			r.finish(r.last(), run)
+		}
+		r.assign(cl, 0)
+		r.block(r.last())
+		next := r.assign(cl, 0)
+		r.expect("workers", len(effects[*msg.StartWorker](r)), wantWorkers)
+		r.wait(childWait)
+		r.expect("begun last", r.last().Task, next)
+	}
+}
