@@ -103,9 +103,10 @@ type Class struct {
 	// has here, names it, so that the owner knows which of its tasks the report accounts for.
 	seen uint64
 
-	// call is the owner's last call for bids, which stands until callUntil. Its Want counts down as
-	// slots are offered.
+	// call is the owner's last call for bids, which came at calledAt and stands until callUntil. Its
+	// Want counts down as slots are offered.
 	call      msg.Call
+	calledAt  time.Time
 	callUntil time.Time
 
 	// offers are the slots that were promised to the owner, and are held until offersUntil.

@@ -84,7 +84,7 @@ func (cl *Class) rerank() {
 // Called takes another peer's call for bids. Flush answers it with what was offered by then.
 func (cl *Class) Called(m *msg.Call) {
 	x := cl.x
-	cl.number, cl.call = m.Class, *m
+	cl.number, cl.call, cl.calledAt = m.Class, *m, x.step.Now
 	cl.mustBid = !m.Quiet || cl.whyNoBid() != ""
 	if cl.mustBid {
 		x.bidding = append(x.bidding, cl)

@@ -100,7 +100,8 @@ func (cl *Class) childrenRun(depth int32) bool {
 	if cl.job.local {
 		return cl.x.host.ChildrenRun(cl.job.id, depth)
 	}
-	return cl.call.Depth == depth && cl.call.ChildrenRun
+	isFresh := cl.x.step.Now.Sub(cl.calledAt) <= pileReview // An older word may be from before the pile.
+	return isFresh && cl.call.Depth == depth && cl.call.ChildrenRun
 }
 
 // queuedPrivately counts the calls of a pile that wait for a queued call of which the owner does not know.
