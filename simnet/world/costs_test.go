@@ -3,6 +3,7 @@ package world
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,17 @@ import (
 )
 
 var patterns = flag.Int("patterns", 12, "seeds that TestPrivateCallsCostNoMoreThanPublishedOnes runs")
+
+// costlyPatterns are seeds that each need a rule which the first seeds do not.
+var costlyPatterns = []uint64{
+	1798989302030, // Large results are freed just before they are worth saving.
+	1798989302056, // The last call of a blocked task waits for a result of a busy actor.
+	1798989302084, // Direct calls make their callers short enough to take each other's CPUs.
+	1798989302110, // Carried results go to the owner with the tasks that read them.
+	1798989302121, // Calls that repeat an argument pile up, and are then published.
+	1798995534052, // The owner's last word about the calls of blocked tasks is from before they began.
+	1798995534173, // The lost machine has calls in only one of the two runs.
+}
 
 // costs are what a run of a pattern has needed and done.
 type costs struct {
@@ -37,7 +49,14 @@ func costsOf(t *testing.T, seed uint64, p pattern, publishing msg.Publishing) co
 
 // Law 20: sending every call through the owner is the reference for what a program does and what it costs.
 func TestPrivateCallsCostNoMoreThanPublishedOnes(t *testing.T) {
-	for seed := *firstWorkload; seed < *firstWorkload+uint64(*patterns); seed++ {
+	var seeds []uint64
+	if *firstWorkload == 1 { // A run from another seed gets only what it asks for.
+		seeds = slices.Clone(costlyPatterns)
+	}
+	for i := range uint64(*patterns) {
+		seeds = append(seeds, *firstWorkload+i)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			p := drawPattern(seed)

@@ -146,6 +146,8 @@ func (r *patternRun) drive() {
 			if r.losesMachine {
 				w.Crash(w.peers[1], true)
 				w.after(time.Second, func() { w.Restart(w.peers[1]) })
+				// Whether the machine has a call just then is chance, so the wait for it counts in every run.
+				r.lastEnd += time.Second + redialHigh
 			}
 		})
 	})
@@ -203,7 +205,7 @@ func (r *patternRun) serve(server, size int) *chat {
 			for _, p := range r.w.peers {
 				workers += len(p.workers)
 			}
-			r.served[c], r.lastEnd, r.mostWorkers = true, r.w.now, max(r.mostWorkers, workers)
+			r.served[c], r.lastEnd, r.mostWorkers = true, max(r.lastEnd, r.w.now), max(r.mostWorkers, workers)
 			s.report(raygo.StatusOK, msg.Outcome{Value: r.result(s, size)})
 		})
 	}
