@@ -24,6 +24,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/fxamacker/cbor/v2"
 )
@@ -39,7 +40,7 @@ const (
 	headSize   = 2
 
 	// MaxLongMessage is above what the small values of one job can add up to in one call.
-	MaxLongMessage = 2 << 30
+	MaxLongMessage = min(2<<30, math.MaxInt/2) // on a 32-bit machine, a sum of sizes must still fit
 
 	maxElements = 1 << 20 // of a list
 )

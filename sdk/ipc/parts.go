@@ -2,6 +2,7 @@ package ipc
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	raygo "github.com/raygo/raygo"
@@ -10,7 +11,7 @@ import (
 const (
 	// MaxJoined bounds the bytes of a payload that is sent in parts. It is above what the small values of one
 	// job can add up to in one call.
-	MaxJoined = 2 << 30
+	MaxJoined = min(2<<30, math.MaxInt/2) // on a 32-bit machine, a sum of sizes must still fit
 	// partSize is the payload of a Part. A reader's buffer keeps its size for such frames.
 	partSize = maxKeptBuffer / 2
 )
