@@ -222,6 +222,28 @@ def test_the_classes_of_two_saved_models_stay_apart(project):
     assert "reused 4 calls" in project.err
 
 
+@pytest.mark.parametrize(
+    "first",
+    [
+        'raygo.shutdown(); raygo.init("local", runtime_env={"worker_process_setup_hook": lambda: SPLIT.name})',
+        "raygo.get(raygo.remote(lambda data: pickle.loads(data).name).remote(cloudpickle.dumps(SPLIT)))",
+    ],
+)
+def test_a_class_is_found_although_a_hook_or_plain_cloudpickle_has_brought_it_first(project, first):
+    script = f"""
+    import cloudpickle, pickle
+    Kind = enum.Enum("Kind", "TRAIN TEST")
+    SPLIT = Kind.TRAIN
+    label = cached(lambda: Kind.TRAIN)
+    {first}
+    print(raygo.get(label.remote()) is Kind.TRAIN)
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
+    assert "reused 1 call" in project.err
+
+
 def test_rows_of_a_library_s_tuples_are_reused_in_any_order(project):
     script = """
     import pandas as pd

@@ -5,6 +5,7 @@ A task inherits from who calls it. Variables are merged; every other field is re
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import sys
@@ -12,6 +13,7 @@ from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from raygo._env import _in_place, _ray_name
+from raygo._objects import _values
 
 if TYPE_CHECKING:
     from raygo._objects._session import Session
@@ -253,9 +255,9 @@ def _needs(modules: list[Any]) -> dict[str, list[str]]:
 def _pickled(hook: Callable[[], object]) -> str:
     import base64
 
-    import cloudpickle
-
-    data = cloudpickle.dumps(hook)
+    file = io.BytesIO()
+    _values.Pickler(file, 5).dump(hook)
+    data = file.getvalue()
     if len(data) > MAX_TASK_FILES:
         raise ValueError(
             f"runtime_env['worker_process_setup_hook'] has {len(data):,} bytes with what it refers to, more than "

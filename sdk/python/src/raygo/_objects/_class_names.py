@@ -146,12 +146,14 @@ def _by_name(name: str, new: type) -> type:
 
 
 def _by_id(id: str, name: str, new: type) -> type:
-    if id in _class_by_id:
-        known: type = _class_by_id[id]
+    known: type | None = _class_by_id.get(id)
+    if known is not None and _names.get(known) != "":
         return known
+    if known is not None:  # Plain cloudpickle has brought it first, which has no names.
+        new = known
     cls = _classes.get(name)
     # A cached result does not say which run's class it means. So the one that it has got stands for all equal ones.
-    if cls is None or not (cls in _unclaimed or (cls in _in_results and _digest_in(name))):
+    if new is known or cls is None or not (cls in _unclaimed or (cls in _in_results and _digest_in(name))):
         if name != UNKNOWN and (cls is None or name not in _given):
             _classes[name] = new
         cls = new
