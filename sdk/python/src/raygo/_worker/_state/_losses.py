@@ -46,10 +46,6 @@ class Loss(enum.Enum):
         "Call backward() in the call that computes it, or keep tensor.detach()"
     )
     HOOK = "is a tensor with hooks, which a restore loses. Register them again in __setstate__"
-    CLASS = (
-        "has a class that a lazily imported module has made by a call. After a restore or an upgrade it is not that "
-        "module's class, and keeps its code. Define it with a class statement at the top level"
-    )
     ADDRESS = "has the id() of objects as keys, and a restore changes those. Use the objects themselves, or names"
 
 

@@ -20,12 +20,14 @@ from typing import Any, NamedTuple
 
 import cloudpickle
 
+from raygo._calls import _class_data
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._worker._state import _manifest, _memory, _names, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss
+from raygo._worker._state._made_classes import MadeClasses
 from raygo._worker._state._rebuild import Call
 
 Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
@@ -62,11 +64,12 @@ class Pickled(NamedTuple):
 class Pickler(_values.Pickler):
     """Refers to what came with the actor's class instead of copying it. Each incarnation gets that class."""
 
-    def __init__(self, code: Code, manifest: _manifest.Writer) -> None:
+    def __init__(self, code: Code, manifest: _manifest.Writer, made: MadeClasses) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5, lambda buffer: self._buffers.append(buffer))
         self._code = code
         self._manifest = manifest
+        self._made = made
         self._rules: dict[type, Rule | None] = {}
         # Whether to add nothing to what pickle itself would save of a value.
         self._is_plain = False
@@ -217,7 +220,7 @@ class Pickler(_values.Pickler):
         if cls is code.cls:
             return _rebuild.own_class, ()
         if cls not in self._met:
-            if self._is_changed_enum(cls):
+            if self._is_remade(cls):
                 return _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls))
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
             if is_loaded and not _reducers.has_name(cls):
@@ -232,18 +235,21 @@ class Pickler(_values.Pickler):
             self._used.importable.add(cls)
         return NotImplemented
 
-    def _is_changed_enum(self, cls: type) -> bool:
-        """Say whether the actor has made a module's enum again with other members. Its name finds the first one."""
-        first = self._code.objects.get(_names.of_definition(cls))
-        if not isinstance(cls, enum.EnumMeta) or not isinstance(first, enum.EnumMeta) or id(cls) in self._code.labels:
+    def _is_remade(self, cls: type) -> bool:
+        """Say whether the actor has put another enum or named tuple into a module. A restore would not find that."""
+        code, label = self._code, _names.of_definition(cls)
+        if not issubclass(cls, (enum.Enum, tuple)) or id(cls) in code.labels or label not in code.variables:
             return False
-        return _reducers.has_name(cls) and _values_of(cls) != _values_of(first)
+        first = code.objects.get(label)
+        is_equal = isinstance(first, type) and _members_of(first) == _members_of(cls)
+        return _reducers.has_name(cls) and not is_equal
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
-        if id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls):
-            self._suspect(Loss.CLASS, cls)
+        state = reduced[5], reduced[2]
+        if about := self._made.known.get(cls):
+            return _rebuild.made_class, (about, *reduced[:2]), state, None, None, _rebuild.fill_made_class
         outline = _names.outline(cls)
         self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
@@ -253,7 +259,7 @@ class Pickler(_values.Pickler):
         walked = self._code.labels if outline.has_path else self._code.loaded
         is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
-        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
+        return _rebuild.copied_class, made, state, None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
@@ -380,9 +386,11 @@ def _member(value: Any) -> Any:
     return (_rebuild.member, (type(value), *names)) if is_whole else NotImplemented
 
 
-def _values_of(cls: Any) -> dict[str, Any]:
-    """Return the members of an enum with their values, as far as those are plain."""
-    return {name: each._value_ if _is_constant(each._value_) else None for name, each in cls.__members__.items()}
+def _members_of(cls: Any) -> bytes:
+    """Hash the members of an enum with their values, or the fields of a named tuple with their defaults."""
+    if issubclass(cls, enum.Enum):
+        return _class_data.digest([(name, member._value_) for name, member in cls.__members__.items()])
+    return _class_data.digest([getattr(cls, "_fields", None), getattr(cls, "_field_defaults", None)])
 
 
 def _with_fields(value: Any) -> Any:

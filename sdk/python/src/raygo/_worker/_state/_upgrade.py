@@ -142,6 +142,16 @@ class Upgrade:
                 f"module or has another variable, name it in the actor's class. Otherwise {how_to_keep(name)}"
             )
 
+    def check_made_class_may_stay(self, variable: str) -> None:
+        """Refuse one of `MadeClasses` that has no equal in the new code, unless a call has made it."""
+        self._staying.append(variable)
+        new = self._code.variables.get(variable)
+        if variable and (new is None or issubclass(type(new.read()), type)) and not self._is_kept(variable):
+            raise MismatchError(
+                f"the state has the class {variable}, which is another when the new code imports its module: "
+                f"{how_to_keep(variable)}"
+            )
+
     def note_replaced(self, cls: type, state: Any) -> None:
         """Take the saved state of a class for which `namesake` has returned a new one."""
         self._copies.append((cls, _reducers.members_in(state)))
@@ -157,7 +167,7 @@ class Upgrade:
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
-                return None  # Its class stays: see Loss.CLASS.
+                return None  # Its class has stayed: see `check_made_class_may_stay`.
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
