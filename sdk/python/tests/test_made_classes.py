@@ -23,41 +23,87 @@ PLANS = """
 
         return Tax
 
-    Standard = tax(RATE)
+    Standard = tax(1)
     USUAL = Standard()
 """
 
 
-def test_a_class_of_a_lazily_imported_module_stays_one_with_its_copies():
-    script = """
+SHOP = """
+    IMPORT
+
     class Shop:
         def fill(self):
-            import plans
+            LAZY
             plans.USUAL.serial()
             self.sums = {plans.USUAL: 70, plans.Plan.State.PAID: 30}
             return list(self.sums)
 
         def check(self, keys):
-            import plans
-            return [self.sums.get(key) for key in (plans.Standard(), plans.Plan.State.PAID, *keys)]
+            LAZY
+            return [self.sums.get(key) for key in keys or (plans.Standard(), plans.Plan.State.PAID)]
 
-    raygo.init(namespace="shop")
-    shop = raygo.remote(checkpoint=True, name="shop", lifetime="detached", get_if_exists=True)(Shop).remote()
+    shop = raygo.remote(checkpoint=True)(Shop).remote()
     keys = raygo.get(shop.fill.remote())
+    later = raygo.remote(type("Later", (Shop,), {}))
+"""
+
+
+def drive_shop(script, is_lazy):
+    shop = SHOP.replace("IMPORT", "" if is_lazy else "import plans").replace("LAZY", "import plans" if is_lazy else "")
+    with Cluster() as cluster:
+        write(cluster.shared, {"plans.py": textwrap.dedent(PLANS)})
+        return cluster.add().drive(cluster.shared, shop + script)
+
+
+def test_a_class_of_a_lazily_imported_module_stays_as_it_was_saved_and_refuses_an_upgrade():
+    script = """
+    for _ in range(2):
+        try:
+            raygo.upgrade(shop, later)
+        except Exception as error:
+            print('keep=["plans.Standard"]' in str(error))
+        print(raygo.get(shop.check.remote(keys)))
+    print(raygo.get(raygo.upgrade(shop, later, keep=["plans.Standard", "plans.State"]).check.remote(keys)))
+    """
+    done = drive_shop(script, is_lazy=True)
+    assert done.stdout == "True\n[70, 30]\n" * 2 + "[70, 30]\n"
+    assert done.stderr.count("After a restore it is not that module's class") == 1
+
+
+def test_the_import_at_the_top_that_the_warning_advises_keeps_the_classes_one():
+    script = """
     raygo.kill(shop, no_restart=False)
-    print(raygo.get(shop.check.remote(keys)))
-    try:
-        raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {})))
-    except Exception as error:
-        print("plans.Standard, which is another" in str(error))
-    print(raygo.get(shop.check.remote(keys)))
+    print(raygo.get(shop.check.remote(None)))
+    print(raygo.get(raygo.upgrade(shop, later).check.remote(None)))
+    """
+    done = drive_shop(script, is_lazy=False)
+    assert done.stdout == "[70, 30]\n" * 2
+    assert "lazily" not in done.stderr
+
+
+def test_a_generic_class_whose_name_is_no_identifier_is_upgraded():
+    boxes = """
+    class Box:
+        pass
+
+    globals()["Box[int]"] = Ints = type("Box[int]", (Box,), {})  # as pydantic does
+    """
+    script = """
+    import boxes
+
+    class Shelf:
+        def __init__(self):
+            self.box = boxes.Ints()
+
+        def check(self):
+            return type(self.box) is boxes.Ints
+
+    shelf = raygo.remote(checkpoint=True)(Shelf).remote()
+    print(raygo.get(raygo.upgrade(shelf, raygo.remote(type("Later", (Shelf,), {}))).check.remote()))
     """
     with Cluster() as cluster:
-        peer, right = cluster.add(), "[70, 30, 70, 30]\n"
-        write(cluster.shared, {"plans.py": textwrap.dedent(PLANS).replace("RATE", "1")})
-        assert peer.drive(cluster.shared, script).stdout == right * 2
-        write(cluster.shared, {"plans.py": textwrap.dedent(PLANS).replace("RATE", "20")})
-        assert peer.drive(cluster.shared, script).stdout == f"{right}True\n{right}"
+        write(cluster.shared, {"boxes.py": textwrap.dedent(boxes)})
+        assert cluster.add().drive(cluster.shared, script).stdout == "True\n"
 
 
 @pytest.mark.parametrize("first", ['enum.Enum("Code", {"OK": [1]})', "None"])
@@ -76,11 +122,13 @@ def test_an_enum_that_the_actor_has_put_into_a_module_keeps_its_values(first):
 
     class Desk:
         def configure(self):
+            codes.configure(100)
+            self.earlier = codes.Code.OK
             codes.configure(200)
             self.code = codes.Code.OK
 
         def check(self):
-            return self.code.value, self.code is codes.Code.OK
+            return self.earlier.value, self.code.value, self.code is codes.Code.OK
 
     desk = raygo.remote(checkpoint=True)(Desk).remote()
     raygo.get(desk.configure.remote())
@@ -91,4 +139,4 @@ def test_an_enum_that_the_actor_has_put_into_a_module_keeps_its_values(first):
     """
     with Cluster() as cluster:
         write(cluster.shared, {"codes.py": textwrap.dedent(codes)})
-        assert cluster.add().drive(cluster.shared, script).stdout == "([200], True)\n" * 3
+        assert cluster.add().drive(cluster.shared, script).stdout == "([100], [200], True)\n" * 3

@@ -199,12 +199,6 @@ def _paths_to(cls: type) -> list[str]:
     return paths
 
 
-def adopt(cls: type, id: str) -> None:
-    """Take the pickles of the class with an ID for copies of one that this process has defined."""
-    cloudpickle.cloudpickle._lookup_class_or_track(id, cls)
-    _sent.add(cls)
-
-
 def is_copy(cls: type) -> bool:
     """Say whether this process has got a class by value."""
     return cls in _copies

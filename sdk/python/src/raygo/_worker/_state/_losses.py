@@ -46,6 +46,10 @@ class Loss(enum.Enum):
         "Call backward() in the call that computes it, or keep tensor.detach()"
     )
     HOOK = "is a tensor with hooks, which a restore loses. Register them again in __setstate__"
+    CLASS = (
+        "has a class that a lazily imported module has made by a call. After a restore it is not that module's class, "
+        "and an upgrade is refused. Import the module at the top, or define the class with a class statement"
+    )
     ADDRESS = "has the id() of objects as keys, and a restore changes those. Use the objects themselves, or names"
 
 

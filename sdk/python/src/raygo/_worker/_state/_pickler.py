@@ -27,7 +27,6 @@ from raygo._objects._refs import ObjectRef, pickling
 from raygo._worker._state import _manifest, _memory, _names, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss
-from raygo._worker._state._made_classes import MadeClasses
 from raygo._worker._state._rebuild import Call
 
 Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
@@ -64,12 +63,11 @@ class Pickled(NamedTuple):
 class Pickler(_values.Pickler):
     """Refers to what came with the actor's class instead of copying it. Each incarnation gets that class."""
 
-    def __init__(self, code: Code, manifest: _manifest.Writer, made: MadeClasses) -> None:
+    def __init__(self, code: Code, manifest: _manifest.Writer) -> None:
         self._file = io.BytesIO()
         super().__init__(self._file, 5, lambda buffer: self._buffers.append(buffer))
         self._code = code
         self._manifest = manifest
-        self._made = made
         self._rules: dict[type, Rule | None] = {}
         # Whether to add nothing to what pickle itself would save of a value.
         self._is_plain = False
@@ -221,7 +219,7 @@ class Pickler(_values.Pickler):
             return _rebuild.own_class, ()
         if cls not in self._met:
             if self._is_remade(cls):
-                return _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls))
+                return _as_unmatched("", _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls)))
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
             if is_loaded and not _reducers.has_name(cls):
                 return _rebuild.loaded, (self._label(cls),)
@@ -236,30 +234,34 @@ class Pickler(_values.Pickler):
         return NotImplemented
 
     def _is_remade(self, cls: type) -> bool:
-        """Say whether the actor has put another enum or named tuple into a module. A restore would not find that."""
+        """Say whether the actor has made an enum or a named tuple under a global's name, which finds another."""
+        if cls in _rebuild.unmatched:
+            return not _rebuild.unmatched[cls]
         code, label = self._code, _names.of_definition(cls)
         if not issubclass(cls, (enum.Enum, tuple)) or id(cls) in code.labels or label not in code.variables:
             return False
         first = code.objects.get(label)
         is_equal = isinstance(first, type) and _members_of(first) == _members_of(cls)
-        return _reducers.has_name(cls) and not is_equal
+        return not _reducers.is_copy(cls) and not is_equal
 
     def _copied_class(self, cls: type, reduced: Any) -> Any:
         if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
             return reduced
-        state = reduced[5], reduced[2]
-        if about := self._made.known.get(cls):
-            return _rebuild.made_class, (about, *reduced[:2]), state, None, None, _rebuild.fill_made_class
-        outline = _names.outline(cls)
-        self._used.copied.add(outline.defined_as)
         self._replaced.append(_names.predecessor(cls))
+        if cls in _rebuild.unmatched:
+            return _as_unmatched(_rebuild.unmatched[cls], reduced)
+        outline = _names.outline(cls)
+        if id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls):
+            self._suspect(Loss.CLASS, cls)
+            return _as_unmatched(f"{cls.__module__}.{outline.variable or cls.__name__}", reduced)
+        self._used.copied.add(outline.defined_as)
         namesake = self._code.objects.get(_names.of_definition(cls))
         has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
-        # A later walk also meets the classes that the actor has made, and no path leads to those.
+        # A later walk also meets callers' classes, and no path leads to those that a function has made.
         walked = self._code.labels if outline.has_path else self._code.loaded
         is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
         made = outline, is_of_code, *reduced[:2]
-        return _rebuild.copied_class, made, state, None, None, _rebuild.fill_copy
+        return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
@@ -374,6 +376,11 @@ class Pickler(_values.Pickler):
         fields = fields_of(optimizer)
         fields.pop("step", None)  # a scheduler's wrapper, which only serves its warnings
         return *optimizer.__reduce_ex__(5)[:2], fields
+
+
+def _as_unmatched(name: str, reduced: Any) -> Any:
+    """Amend the reduction of a class for which no class of the code can stand."""
+    return _rebuild.unmatched_class, (name, *reduced[:2]), *reduced[2:]
 
 
 def _member(value: Any) -> Any:

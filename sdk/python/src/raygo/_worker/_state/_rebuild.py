@@ -7,20 +7,22 @@ import importlib
 import operator
 import os
 import pkgutil
+import weakref
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from types import CellType
 from typing import Any, NamedTuple
 
-from raygo._objects import _reducers
 from raygo._worker._state._code import Code
 
 # These are set while a checkpoint is loaded.
 code: Code = NotImplemented
-made: Any = None  # its `MadeClasses`
 arrays: list[Any] = []
 loads: Callable[[Any, Any], Any] = NotImplemented  # takes a pickle with its manifest, and its buffers
 upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoint
+
+# What `unmatched_class` has made, with its name. The next checkpoint must not take it for a caller's class.
+unmatched: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
 
 
 class Call:
@@ -70,23 +72,13 @@ def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args:
     return make(*args) if found is None else found
 
 
-def made_class(saved: Any, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin one of `MadeClasses`. Callers and refs have copies of the saved one, which must be the same class."""
-    found = made.find(saved)
-    if found is not None:
-        _reducers.adopt(found, args[-2])
-        return found
-    if upgrade:
-        upgrade.check_made_class_may_stay(saved.variable)
-    return make(*args)
-
-
-def fill_made_class(cls: type, how: tuple[Callable[[Any, Any], object], Any]) -> None:
-    """Complete what `made_class` has begun."""
-    if cls not in made.known:
-        how[0](cls, how[1])
-    else:
-        made.take_data(cls, _reducers.members_in(how[1]))
+def unmatched_class(name: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin a class that stays as it was saved. It has a name if a lazily imported module may have made it."""
+    if upgrade and name:
+        upgrade.check_unmatched(name)
+    cls = make(*args)
+    unmatched[cls] = name
+    return cls
 
 
 def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:

@@ -17,7 +17,6 @@ from raygo._objects._refs import ObjectRef
 from raygo._worker._state import _losses, _manifest, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss, Losses
-from raygo._worker._state._made_classes import MadeClasses
 from raygo._worker._state._names import Names
 from raygo._worker._state._pickler import Pickled, Pickler
 from raygo._worker._state._rebuild import Call, Parts
@@ -43,8 +42,7 @@ class State:
         self._settings = Settings(self._code, self._losses)
         self._names = Names(self._code, recipes)
         self._manifest = _manifest.Writer(self._names, identity)
-        self._made = MadeClasses(self._names)
-        self._pickler = Pickler(self._code, self._manifest, self._made)
+        self._pickler = Pickler(self._code, self._manifest)
         self._suspected: set[Loss] = set()  # the kinds of loss that the pickler has noted so far
         self._is_audit_needed = True
         # The time by monotonic() from which audits have not used more than their share.
@@ -59,7 +57,7 @@ class State:
 
         `keywords` are those of `Upgrade`, if other code has saved the checkpoint.
         """
-        _rebuild.code, _rebuild.made = self._code, self._made
+        _rebuild.code = self._code
         _rebuild.loads = functools.partial(self._loads, keywords)
         saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
@@ -68,7 +66,6 @@ class State:
 
     def _loads(self, keywords: dict[str, Any], data: Any, buffers: Any) -> Any:
         self._names.add_new()
-        self._made.add_new()
         manifest = _manifest.of_other_code(data, self._identity)
         if manifest is None:
             return pickle.loads(data, buffers=buffers)
@@ -131,7 +128,6 @@ class State:
         self._code.add_new_names()
         self._code.add_imported()
         self._variables.watch_new()
-        self._made.add_new()
         fields = _losses.fields(instance)
         shared = self._variables.mutable_values() & fields.keys()
         if shared:
@@ -149,7 +145,6 @@ class State:
             self._code.add_late(self._pickler.unknown.pop())
         self._variables.watch_new()
         self._names.add_new()
-        self._made.add_new()
 
         earliest = time.monotonic() - _AUDIT_BURST / _AUDIT_SHARE
         self._next_audit = max(self._next_audit, earliest) + (time.thread_time() - began) / _AUDIT_SHARE

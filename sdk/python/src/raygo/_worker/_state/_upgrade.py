@@ -9,9 +9,9 @@ import gc
 import inspect
 import io
 import pickle
-import pkgutil
 import zlib
 from collections.abc import Callable, Hashable
+from importlib import import_module
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
@@ -59,7 +59,8 @@ class Upgrade:
         for name, outline in self._saved.classes.items():
             if ":" in name:
                 with contextlib.suppress(ImportError, AttributeError):  # pickle reports those
-                    self._check_fields(outline, pkgutil.resolve_name(name))
+                    path = outline.name.split(".")  # not only identifiers: pydantic has "Box[int]"
+                    self._check_fields(outline, functools.reduce(getattr, path, import_module(outline.module)))
         for scope, name in sorted(self._saved.needs):
             if name not in self.find(scope):
                 raise MismatchError(f"a function in the state reads {name}, which the new code does not use")
@@ -142,14 +143,13 @@ class Upgrade:
                 f"module or has another variable, name it in the actor's class. Otherwise {how_to_keep(name)}"
             )
 
-    def check_made_class_may_stay(self, variable: str) -> None:
-        """Refuse one of `MadeClasses` that has no equal in the new code, unless a call has made it."""
-        self._staying.append(variable)
-        new = self._code.variables.get(variable)
-        if variable and (new is None or issubclass(type(new.read()), type)) and not self._is_kept(variable):
+    def check_unmatched(self, name: str) -> None:
+        """Refuse a class that a lazily imported module has made by a call. The new import makes another."""
+        self._staying.append(name)
+        if not self._is_kept(name):
             raise MismatchError(
-                f"the state has the class {variable}, which is another when the new code imports its module: "
-                f"{how_to_keep(variable)}"
+                f"the state has the class {name}, which a lazily imported module has made by a call, so the new "
+                f"code's is another: {how_to_keep(name)}, with its old code"
             )
 
     def note_replaced(self, cls: type, state: Any) -> None:
@@ -167,7 +167,7 @@ class Upgrade:
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
-                return None  # Its class has stayed: see `check_made_class_may_stay`.
+                return None  # Its class has stayed: see `check_unmatched`.
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
