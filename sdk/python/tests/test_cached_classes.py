@@ -281,3 +281,49 @@ def test_an_actor_of_an_earlier_run_takes_a_cached_instance_and_a_passed_one_for
     with Cluster() as cluster:
         peer = cluster.add()
         assert [peer.drive(cluster.shared, script).stdout for _ in range(2)] == ["True\n"] * 2
+
+
+@pytest.mark.parametrize("is_load_cached", [True, False])
+def test_rows_of_a_class_that_a_task_has_defined_stay_equal_to_those_that_a_cached_call_picks(project, is_load_cached):
+    script = f"""
+    def load():
+        @dataclasses.dataclass(frozen=True)
+        class Row:
+            id: int
+
+        return [Row(i) for i in range(4)]
+
+    ref = {"cached" if is_load_cached else "raygo.remote"}(load).remote()
+    rows = raygo.get(ref)
+    raygo.get(raygo.remote(lambda rows: rows[-1]).remote(ref))
+    chosen = raygo.get(cached(lambda rows: ran("pick") or rows[::2]).remote(rows))
+    print([row.id for row in rows if row not in chosen])
+    """
+    project.run(script)
+    assert project.run(script) == ([] if is_load_cached else ["pick"])
+    assert project.out == "[1, 3]\n"
+
+
+def test_namesakes_that_were_sent_before_any_function_had_a_version_are_reused(project):
+    script = """
+    @dataclasses.dataclass(frozen=True, slots=True)  # makes two classes
+    class Config:
+        level: int = 1
+
+    ref = raygo.put(Config())
+    print(raygo.get(cached(lambda: ran("make") or Config()).remote()) == Config())
+    """
+    assert project.run(script) == ["make"]
+    assert project.run(script) == []
+    assert project.out == "True\n"
+
+
+def test_a_worker_says_that_plain_cloudpickle_has_brought_a_second_class(project):
+    script = """
+    import cloudpickle
+    Kind = enum.Enum("Kind", "TRAIN TEST")
+    judge = raygo.remote(type("Judge", (), {"load": lambda self, blob, kind: cloudpickle.loads(blob).name})).remote()
+    raygo.get(judge.load.remote(cloudpickle.dumps(Kind.TEST), cached(lambda: Kind.TRAIN).remote()))
+    """
+    project.run(script)
+    assert project.err.count("this process has two classes Kind") == 1

@@ -42,7 +42,7 @@ class _Pickler(_values.Pickler):
         if not isinstance(value, type) or reduced is NotImplemented or len(reduced) < 6:
             return reduced
         name = _class_names.of(value)
-        if name == _class_names.UNKNOWN and _reducers.is_copy(value):
+        if value in _class_names.arrived_unknown:
             unnamed[:] = [value.__name__]
         make, (*definition, id, extra), *rest = reduced
         is_named = name not in ("", _class_names.UNKNOWN)

@@ -38,6 +38,10 @@ _twins: Counter[str] = Counter()  # by the names of `_given`, without their dige
 # The classes that cached results have, and those of them that no other pickle has brought so far.
 _in_results: weakref.WeakSet[type] = weakref.WeakSet()
 _unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
+# The classes that a pickle has brought with the name UNKNOWN, also if this process has defined them.
+arrived_unknown: weakref.WeakSet[type] = weakref.WeakSet()
+# The latest class that has arrived without a name, by its module and its __name__.
+_without_name: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
 _is_hashing = contextvars.ContextVar("raygo_is_hashing", default=False)
 
 _track = cloudpickle._lookup_class_or_track
@@ -85,6 +89,9 @@ def _new_name(cls: type) -> str:
     definition = f"{UNKNOWN}{cls.__module__}.{cls.__qualname__}:{outline:08x}:"
     if is_worker or len(_given) >= _MAX_NAMES or _twins[definition] >= _MAX_TWINS:
         return UNKNOWN
+    if digest is None and definition in _given:  # Only their order tells such classes apart.
+        _twins[definition] += 1
+        definition += f"{_twins[definition]}:"
     name = definition + _digest(cls)
     cell = len(cells) if type(cells := vars(sys.modules["__main__"]).get("_ih")) is list else 0
     takes_over = _given.get(name, cell) != cell and _is_redefinition(cls, name)
@@ -131,9 +138,31 @@ def _class_for(id_and_name: str | None, new: Any) -> Any:
         cls = _track(id_and_name, new)
         if cls is new and isinstance(cls, type):  # as from a file or a result, whose ID for it is the same in each run
             _names[cls] = ""
+            _without_name[cls.__module__, cls.__name__] = cls
+            _warn_of_two(cls)
         return cls
     with cloudpickle._DYNAMIC_CLASS_TRACKER_LOCK:
-        return _by_id(id, name, new) if id else _by_name(name, new)
+        cls = _by_id(id, name, new) if id else _by_name(name, new)
+    if name == UNKNOWN:
+        arrived_unknown.add(cls)
+    elif not id and cls is new:
+        _warn_of_two(cls)
+    return cls
+
+
+def _warn_of_two(cls: type) -> None:
+    """Warn if one namesake has come with only a name and another with only an ID. Nothing says that they are one."""
+    key = cls.__module__, cls.__name__
+    plain = _without_name.get(key)
+    if plain is None or _names.get(plain) != "":
+        return
+    if any((each.__module__, each.__name__) == key for each in list(_unclaimed)):
+        del _without_name[key]
+        print(
+            f"raygo: warning: this process has two classes {cls.__name__}, from a cached result and from a pickle of "
+            "cloudpickle's own, so their instances are never equal. Define the class in a module",
+            file=sys.stderr,
+        )
 
 
 def _by_name(name: str, new: type) -> type:
@@ -147,7 +176,7 @@ def _by_name(name: str, new: type) -> type:
 
 def _by_id(id: str, name: str, new: type) -> type:
     known: type | None = _class_by_id.get(id)
-    if known is not None and _names.get(known) != "":
+    if known is not None and (_names.get(known) != "" or name == UNKNOWN):
         return known
     if known is not None:  # Plain cloudpickle has brought it first, which has no names.
         new = known
