@@ -170,3 +170,27 @@ func TestANewOwnerThatWasCutOffWaitsForItsExecutors(t *testing.T) {
 		})
 	}
 }
+
+// All have lost each other, as when their only relay restarts. The owner, which has the actor, is the last to be back.
+func TestAMajorityThatWasCutOffWaitsForTheFormerOwner(t *testing.T) {
+	const silence, late = 90 * time.Second, 12 * time.Second
+	c := newCounters(t, func(first *site) *site { return first.tw.sites[1].startDetached() })
+	former := c.sites[1]
+	for i, s := range c.sites {
+		for _, other := range c.sites[:i] {
+			if s == former || other == former {
+				c.cut(s, other, silence+late)
+			} else {
+				c.cut(s, other, silence)
+			}
+		}
+	}
+	c.run(silence + time.Minute)
+	if c.newestOwner(c.actor.Job()) == former {
+		t.Fatal("the job has no new owner")
+	}
+	c.wantAt(former.id)
+	if starts := c.runs[c.actor]; starts != 1 {
+		t.Errorf("the actor has started %d times", starts)
+	}
+}

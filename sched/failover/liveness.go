@@ -58,7 +58,8 @@ func (r *Roster) markSuspect(p msg.Presence) {
 
 // returnTimeLeft says how much longer a peer is waited for whose silence may have been this owner's own. Links come
 // back one after the other, so the majority's may be first. A new owner may have been cut off as well, so it also waits
-// for a peer that it lost well before it took over. Only the former owner's loss has been confirmed by a majority.
+// for a peer that it lost well before it took over. The former owner's loss has been confirmed by a majority,
+// so that peer is waited for only if the majority has just come back.
 func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
 	if !r.mode().HasLog() || !p.MayRun() {
 		return 0

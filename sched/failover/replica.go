@@ -61,7 +61,7 @@ type Replica struct {
 	runsScript bool
 
 	// stalledSince is when the owner last became unable to commit. backSince is when it last got its majority back
-	// after more than warnAfter.
+	// after more than warnAfter, also as a follower.
 	stalledSince, backSince time.Time
 
 	// tookOver is when this peer took the job over from formerOwner. Both are zero at the job's first owner.

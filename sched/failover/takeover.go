@@ -28,6 +28,7 @@ func (c *Replica) takeOver() {
 		s = nil
 	}
 	c.tookOver, c.formerOwner = f.step.Now, c.state.Owner
+	c.noteLateVoters()
 	if !f.core.Own(c, c.state) {
 		return
 	}
@@ -54,6 +55,18 @@ func (c *Replica) takeOver() {
 	c.listed(f.self)
 	c.SetHeard(f.self, noSelfSession)
 	c.logSelfProgress()
+}
+
+// noteLateVoters sets backSince if a voter's link began well after the former owner's had ended. The majority was then
+// cut off itself, and the former owner may be on its way back too.
+func (c *Replica) noteLateVoters() {
+	lostAt := c.f.peers.Get(c.formerOwner).Since
+	for _, voter := range c.View().Voters {
+		p := c.f.peers.Get(voter)
+		if p.Alive() && p.Since.Sub(lostAt) > warnAfter && p.Since.After(c.backSince) {
+			c.backSince = p.Since
+		}
+	}
 }
 
 // Proclaim tells the peers about a new owner. It must come before all else that the owner says.

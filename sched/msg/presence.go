@@ -11,9 +11,9 @@ import (
 // long, and nothing that it has is given up.
 const DefaultGrace = time.Minute
 
-// ReturnWait is how long a peer that was cut off waits for those that it has given up meanwhile. It is above the
-// longest pause between two dials of a lost peer.
-const ReturnWait = 6 * time.Second
+// ReturnWait is how long a peer that was cut off waits for those that it has given up meanwhile. It is above two of
+// the longest pauses between dials of a lost peer: one until that reaches its relay, and one until it is found there.
+const ReturnWait = 15 * time.Second
 
 // GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
 // period is for a returning peer to be dialled, and for a cut-off one to stop what must not run twice.

@@ -297,7 +297,7 @@ func TestANameOutlastsAnOutageOfAllLinks(t *testing.T) {
 		if holderReturns {
 			w.cut()
 		}
-		w.run(5 * time.Second)
+		w.run(msg.ReturnWait - time.Second)
 		if !slices.Equal(answers, []bool{wantCreated}) {
 			t.Errorf("the holder returns: %t; another actor was created: %v", holderReturns, answers)
 		}
