@@ -106,6 +106,30 @@ def test_a_generic_class_whose_name_is_no_identifier_is_upgraded():
         assert cluster.add().drive(cluster.shared, script).stdout == "True\n"
 
 
+def test_instances_are_saved_after_their_module_was_reloaded():
+    script = """
+    import importlib, rules
+
+    class Desk:
+        def __init__(self):
+            self.orders = [rules.Order()]
+
+        def reload(self):
+            importlib.reload(rules)
+            self.orders.append(rules.Order())
+            return len(self.orders)
+
+    desk = raygo.remote(checkpoint=True)(Desk).remote()
+    print(raygo.get([desk.reload.remote() for _ in range(2)]))
+    raygo.kill(desk, no_restart=False)
+    print(raygo.get(desk.reload.remote()))
+    print(raygo.get(raygo.upgrade(desk, raygo.remote(type("Later", (Desk,), {}))).reload.remote()))
+    """
+    with Cluster() as cluster:
+        write(cluster.shared, {"rules.py": "class Order: pass"})
+        assert cluster.add().drive(cluster.shared, script).stdout == "[2, 3]\n4\n5\n"
+
+
 @pytest.mark.parametrize("first", ['enum.Enum("Code", {"OK": [1]})', "None"])
 def test_an_enum_that_the_actor_has_put_into_a_module_keeps_its_values(first):
     codes = f"""

@@ -217,6 +217,8 @@ class Pickler(_values.Pickler):
         code = self._code
         if cls is code.cls:
             return _rebuild.own_class, ()
+        if self._met.get(cls) and not _reducers.has_name(cls):  # Its module has another now, as after a reload.
+            del self._met[cls]
         if cls not in self._met:
             if self._is_remade(cls):
                 return _as_unmatched("", _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls)))
@@ -251,7 +253,9 @@ class Pickler(_values.Pickler):
         if cls in _rebuild.unmatched:
             return _as_unmatched(_rebuild.unmatched[cls], reduced)
         outline = _names.outline(cls)
-        if id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls):
+        is_late = id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls)
+        # A reload leaves classes that their names still stand for. The members of an enum may have other values then.
+        if is_late and (not outline.has_certain_name or issubclass(cls, enum.Enum)):
             self._suspect(Loss.CLASS, cls)
             return _as_unmatched(f"{cls.__module__}.{outline.variable or cls.__name__}", reduced)
         self._used.copied.add(outline.defined_as)
