@@ -327,3 +327,20 @@ def test_a_worker_says_that_plain_cloudpickle_has_brought_a_second_class(project
     """
     project.run(script)
     assert project.err.count("this process has two classes Kind") == 1
+
+
+def test_a_class_that_the_call_has_defined_may_come_back_from_its_subtasks(project):
+    script = """
+    def search():
+        @dataclasses.dataclass
+        class Trial:
+            score: int
+
+        ran("search")
+        return raygo.get(raygo.remote(lambda: Trial(3)).remote())
+
+    print(raygo.get(cached(search).remote()).score)
+    """
+    assert project.run(script) == ["search"]
+    assert project.run(script) == []
+    assert project.out == "3\n"

@@ -38,7 +38,8 @@ _twins: Counter[str] = Counter()  # by the names of `_given`, without their dige
 # The classes that cached results have, and those of them that no other pickle has brought so far.
 _in_results: weakref.WeakSet[type] = weakref.WeakSet()
 _unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
-# The classes that a pickle has brought with the name UNKNOWN, also if this process has defined them.
+# The classes that pickles have brought with the name UNKNOWN, also if this process has defined them. A worker empties
+# this after each call.
 arrived_unknown: weakref.WeakSet[type] = weakref.WeakSet()
 # The latest class that has arrived without a name, by its module and its __name__.
 _without_name: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
@@ -159,8 +160,8 @@ def _warn_of_two(cls: type) -> None:
     if any((each.__module__, each.__name__) == key for each in list(_unclaimed)):
         del _without_name[key]
         print(
-            f"raygo: warning: this process has two classes {cls.__name__}, from a cached result and from a pickle of "
-            "cloudpickle's own, so their instances are never equal. Define the class in a module",
+            f"raygo: warning: this process has two classes {cls.__name__}, one from a cached result, and their "
+            "instances are never equal. If cloudpickle.loads has brought the same class, define that in a module",
             file=sys.stderr,
         )
 

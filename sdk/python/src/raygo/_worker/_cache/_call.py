@@ -94,14 +94,13 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
-        _cached.unnamed.clear()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
-            with use:
+            with _cached.during_call(), use:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
