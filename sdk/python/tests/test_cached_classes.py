@@ -180,7 +180,7 @@ def test_a_result_with_the_class_of_another_task_is_not_cached(project):
     for _ in range(2):
         assert project.run(script) == ["same"]
         assert project.out == "True\n"
-    assert "its result has a Pair, whose class another task has defined" in project.err
+    assert "its result has a Pair, whose class came from another task" in project.err
 
 
 def test_a_notebook_that_defines_a_class_again_reuses_its_results(project):
@@ -344,3 +344,28 @@ def test_a_class_that_the_call_has_defined_may_come_back_from_its_subtasks(proje
     assert project.run(script) == ["search"]
     assert project.run(script) == []
     assert project.out == "3\n"
+
+
+@pytest.mark.parametrize("label", ["Label", "raygo.get(ref)"])
+def test_a_task_s_class_that_a_call_gets_by_a_global_or_a_ref_is_this_run_s(project, label):
+    script = f"""
+    pick = cached(lambda i: {label}.cat)
+    ref = raygo.remote(lambda: enum.Enum("Label", "cat dog")).remote()
+    Label = raygo.get(ref)
+    print([raygo.get(pick.remote(i)) is Label.cat for i in range(3)])
+    """
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "[True, True, True]\n"
+
+
+def test_calls_with_the_named_tuples_of_a_task_are_reused(project):
+    script = """
+    import collections
+    square = cached(lambda row: ran("square") or row.x**2)
+    row = raygo.get(raygo.remote(lambda: collections.namedtuple("Row", "x")(3)).remote())
+    print(raygo.get(square.remote(row)))
+    """
+    assert project.run(script) == ["square"]
+    assert project.run(script) == []
+    assert project.out == "9\n"

@@ -7,12 +7,10 @@ an ID: see `_class_names`.
 
 from __future__ import annotations
 
-import contextlib
 import io
 import os
 import pickle
 import sys
-from collections.abc import Iterator
 from typing import Any
 
 from raygo._objects import _class_names, _reducers, _values
@@ -29,22 +27,8 @@ UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_
 WATCH_FILES = "RAYGO_WATCH_FILES"
 # What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
 variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
-# A class of another process that `encode` has met, and that no later run could find.
+# A class of another process that `encode` has met, and that no later run could find. Its reader empties this.
 unnamed: list[str] = []
-# Such classes that the running call has got. They are no copies if an earlier task has defined them in this worker.
-_of_arguments: set[type] = set()
-
-
-@contextlib.contextmanager
-def during_call() -> Iterator[None]:
-    """Surround a call whose arguments have arrived, and the encoding of its result."""
-    unnamed.clear()
-    _of_arguments.update(_class_names.arrived_unknown)
-    try:
-        yield
-    finally:
-        _of_arguments.clear()
-        _class_names.arrived_unknown.clear()
 
 
 def is_of_script(cls: type) -> bool:
@@ -58,7 +42,7 @@ class _Pickler(_values.Pickler):
         if not isinstance(value, type) or reduced is NotImplemented or len(reduced) < 6:
             return reduced
         name = _class_names.of(value)
-        if value in _of_arguments or (name == _class_names.UNKNOWN and _reducers.is_copy(value)):
+        if _class_names.is_lost_to_later_runs(value):
             unnamed[:] = [value.__name__]
         make, (*definition, id, extra), *rest = reduced
         is_named = name not in ("", _class_names.UNKNOWN)

@@ -38,9 +38,10 @@ _twins: Counter[str] = Counter()  # by the names of `_given`, without their dige
 # The classes that cached results have, and those of them that no other pickle has brought so far.
 _in_results: weakref.WeakSet[type] = weakref.WeakSet()
 _unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
-# The classes that pickles have brought with the name UNKNOWN, also if this process has defined them. A worker empties
-# this after each call.
-arrived_unknown: weakref.WeakSet[type] = weakref.WeakSet()
+# The classes that pickles have brought with the name UNKNOWN, also if this process has defined them.
+_arrived_unknown: weakref.WeakSet[type] = weakref.WeakSet()
+# The classes that a worker's running call was the first to pickle. The worker empties this before each call.
+of_this_call: weakref.WeakSet[type] = weakref.WeakSet()
 # The latest class that has arrived without a name, by its module and its __name__.
 _without_name: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
 _is_hashing = contextvars.ContextVar("raygo_is_hashing", default=False)
@@ -67,6 +68,11 @@ def for_key(cls: type) -> str:
     return of(cls) or ("" if _is_row(cls) else _id_by_class.get(cls, ""))
 
 
+def is_lost_to_later_runs(cls: type) -> bool:
+    """Say whether the program has a class from elsewhere than the running call, and a later run would have another."""
+    return cls in _arrived_unknown and cls not in of_this_call
+
+
 def fields(cls: Any) -> list[str]:
     """List the fields of a class. One with other fields could not hold the instances of this one."""
     if isinstance(cls, enum.EnumMeta):
@@ -80,15 +86,20 @@ def fields(cls: Any) -> list[str]:
 
 def _is_row(cls: type) -> bool:
     """Say whether it is a library's tuple, whose class nobody compares. pandas' `itertuples` makes one each time."""
-    return issubclass(cls, tuple) and "-packages/" in str(getattr(sys.modules.get(cls.__module__), "__file__", ""))
+    if not issubclass(cls, tuple) or cls.__module__ == "__main__":  # In a worker, that module is raygo's.
+        return False
+    return "-packages/" in str(getattr(sys.modules.get(cls.__module__), "__file__", ""))
 
 
 def _new_name(cls: type) -> str:
     if _is_row(cls):
         return ""
+    if is_worker:
+        of_this_call.add(cls)
+        return UNKNOWN
     outline = zlib.crc32(" ".join(fields(cls)).encode(errors="backslashreplace"))
     definition = f"{UNKNOWN}{cls.__module__}.{cls.__qualname__}:{outline:08x}:"
-    if is_worker or len(_given) >= _MAX_NAMES or _twins[definition] >= _MAX_TWINS:
+    if len(_given) >= _MAX_NAMES or _twins[definition] >= _MAX_TWINS:
         return UNKNOWN
     if digest is None and definition in _given:  # Only their order tells such classes apart.
         _twins[definition] += 1
@@ -145,7 +156,7 @@ def _class_for(id_and_name: str | None, new: Any) -> Any:
     with cloudpickle._DYNAMIC_CLASS_TRACKER_LOCK:
         cls = _by_id(id, name, new) if id else _by_name(name, new)
     if name == UNKNOWN:
-        arrived_unknown.add(cls)
+        _arrived_unknown.add(cls)
     elif not id and cls is new:
         _warn_of_two(cls)
     return cls

@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 from raygo._calls import _paths
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _edits, _search
-from raygo._objects import _cached, _session
+from raygo._objects import _cached, _class_names, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
 from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
@@ -94,13 +94,15 @@ class Call:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
+        _cached.unnamed.clear()
+        _class_names.of_this_call.clear()
         use.function = function
         named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
-            with _cached.during_call(), use:
+            with use:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
@@ -130,8 +132,8 @@ class Call:
             raise IncomparableError(use.problem)
         if _cached.unnamed:
             raise IncomparableError(
-                f"its result has a {_cached.unnamed[0]}, whose class another task has defined, or the script more than "
-                "once: define that once, at the top level"
+                f"its result has a {_cached.unnamed[0]}, whose class came from another task, or equals an earlier one: "
+                "define that once, at the top level and under its own name"
             )
         returned = _named_in([result])
         is_one_path = isinstance(result, (str, os.PathLike))
