@@ -123,11 +123,18 @@ def test_instances_are_saved_after_their_module_was_reloaded():
     print(raygo.get([desk.reload.remote() for _ in range(2)]))
     raygo.kill(desk, no_restart=False)
     print(raygo.get(desk.reload.remote()))
-    print(raygo.get(raygo.upgrade(desk, raygo.remote(type("Later", (Desk,), {}))).reload.remote()))
+    later = raygo.remote(type("Later", (Desk,), {}))
+    try:
+        raygo.upgrade(desk, later)
+    except Exception as error:
+        print('keep=["rules.Order"]' in str(error))
+    print(raygo.get(raygo.upgrade(desk, later, keep=["rules.Order"]).reload.remote()))
     """
     with Cluster() as cluster:
         write(cluster.shared, {"rules.py": "class Order: pass"})
-        assert cluster.add().drive(cluster.shared, script).stdout == "[2, 3]\n4\n5\n"
+        done = cluster.add().drive(cluster.shared, script)
+    assert done.stdout == "[2, 3]\n4\nTrue\n5\n"
+    assert done.stderr.count("whose name now belongs to another") == 1
 
 
 @pytest.mark.parametrize("first", ['enum.Enum("Code", {"OK": [1]})', "None"])

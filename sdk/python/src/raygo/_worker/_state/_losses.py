@@ -50,6 +50,10 @@ class Loss(enum.Enum):
         "has a class that a lazily imported module has made by a call. After a restore it is not that module's class, "
         "and an upgrade is refused. Import the module at the top, or define the class with a class statement"
     )
+    REPLACED = (
+        "has a class whose name now belongs to another, as after a reload. A restore may take the two for one, or lose "
+        "their attributes, and an upgrade may be refused. Change an actor's code with raygo.upgrade"
+    )
     ADDRESS = "has the id() of objects as keys, and a restore changes those. Use the objects themselves, or names"
 
 

@@ -219,6 +219,7 @@ class Pickler(_values.Pickler):
             return _rebuild.own_class, ()
         if self._met.get(cls) and not _reducers.has_name(cls):  # Its module has another now, as after a reload.
             del self._met[cls]
+            self._suspect(Loss.REPLACED, cls)
         if cls not in self._met:
             if self._is_remade(cls):
                 return _as_unmatched("", _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls)))
@@ -253,17 +254,17 @@ class Pickler(_values.Pickler):
         if cls in _rebuild.unmatched:
             return _as_unmatched(_rebuild.unmatched[cls], reduced)
         outline = _names.outline(cls)
-        is_late = id(cls) in self._code.labels and id(cls) not in self._code.loaded and not _reducers.is_copy(cls)
-        # A reload leaves classes that their names still stand for. The members of an enum may have other values then.
-        if is_late and (not outline.has_certain_name or issubclass(cls, enum.Enum)):
-            self._suspect(Loss.CLASS, cls)
-            return _as_unmatched(f"{cls.__module__}.{outline.variable or cls.__name__}", reduced)
-        self._used.copied.add(outline.defined_as)
         namesake = self._code.objects.get(_names.of_definition(cls))
         has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
+        is_named_so = has_same_name and outline.has_certain_name
+        is_made_later = id(cls) not in self._code.loaded and not _reducers.is_copy(cls)
+        if is_made_later and (id(cls) in self._code.labels or is_named_so):
+            self._suspect(Loss.REPLACED if outline.has_certain_name else Loss.CLASS, cls)
+            return _as_unmatched(f"{cls.__module__}.{outline.variable or cls.__name__}", reduced)
+        self._used.copied.add(outline.defined_as)
         # A later walk also meets callers' classes, and no path leads to those that a function has made.
         walked = self._code.labels if outline.has_path else self._code.loaded
-        is_of_code = id(cls) in walked or (has_same_name and outline.has_certain_name)
+        is_of_code = id(cls) in walked or is_named_so
         made = outline, is_of_code, *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 

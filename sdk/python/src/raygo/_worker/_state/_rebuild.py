@@ -73,7 +73,7 @@ def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args:
 
 
 def unmatched_class(name: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin a class that stays as it was saved. It has a name if a lazily imported module may have made it."""
+    """Begin a class that stays as it was saved. It has a name if the user may expect it to follow upgrades."""
     if upgrade and name:
         upgrade.check_unmatched(name)
     cls = make(*args)

@@ -144,12 +144,12 @@ class Upgrade:
             )
 
     def check_unmatched(self, name: str) -> None:
-        """Refuse a class that a lazily imported module has made by a call. The new import makes another."""
+        """Refuse a class that was made after the actor's code was loaded, unless the user wants it to stay."""
         self._staying.append(name)
         if not self._is_kept(name):
             raise MismatchError(
-                f"the state has the class {name}, which a lazily imported module has made by a call, so the new "
-                f"code's is another: {how_to_keep(name)}, with its old code"
+                f"the state has a class {name} that a lazy import, a reload or a call has made, and the new code's "
+                f"may be another: {how_to_keep(name)}"
             )
 
     def note_replaced(self, cls: type, state: Any) -> None:
