@@ -194,3 +194,20 @@ func TestAMajorityThatWasCutOffWaitsForTheFormerOwner(t *testing.T) {
 		t.Errorf("the actor has started %d times", starts)
 	}
 }
+
+func TestAFormerOwnerThatRefusesConnectionsIsNotWaitedFor(t *testing.T) {
+	const silence = 12 * time.Second
+	c := newCounters(t, func(first *site) *site { return first.tw.sites[1].startDetached() })
+	former := c.sites[1]
+	others := slices.DeleteFunc(slices.Clone(c.sites), func(s *site) bool { return s == former })
+	c.kill(former)
+	for i, s := range others {
+		for _, other := range others[:i] {
+			c.cut(s, other, silence)
+		}
+	}
+	c.run(silence + 5*time.Second)
+	if starts := c.runs[c.actor]; starts != 2 {
+		t.Errorf("the actor has started %d times", starts)
+	}
+}

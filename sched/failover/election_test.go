@@ -132,7 +132,7 @@ func TestAnOwnerGivesNobodyUpWhileItIsCutOff(t *testing.T) {
 	a.wait(0, "")
 	n.link("a", "b")
 	n.link("a", "c")
-	n.run(returnWait - time.Second) // The link to x may be only a little later.
+	n.run(msg.RelayedReturnWait - time.Second) // The link to x may be only a little later.
 	a.wait(0, "")
 	n.run(2 * time.Second)
 	a.wait(0, "x")

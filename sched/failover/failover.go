@@ -20,8 +20,6 @@ const (
 	// warnAfter is how long a job waits for its owner or its majority before its programs are told
 	// why.
 	warnAfter = 3 * time.Second
-	// returnWait is how long an owner that was cut off waits for its executors, once it has its majority again.
-	returnWait = msg.ReturnWait
 	// ackEvery is the number of a session's messages between two Committed.
 	ackEvery = 32
 	// maxOutbox bounds the bytes that a session keeps to send again. Above it the job closes at

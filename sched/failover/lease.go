@@ -15,7 +15,7 @@ import (
 // An owner that is not replaceable is itself waited for that long, and then its followers need time to elect another.
 // The lease covers that time while all of them say that they have lost the owner too, which then can commit nothing.
 
-// A follower's word counts for vouchedFor, which is below returnWait. It is asked for again after askAfter.
+// A follower's word counts for vouchedFor, which is below msg.ReturnWait. It is asked for again after askAfter.
 const (
 	vouchedFor = 4 * time.Second
 	askAfter   = time.Second

@@ -69,7 +69,7 @@ func (r *Roster) returnTimeLeft(p msg.Presence) time.Duration {
 	if wasLostEarlier && r.replica.tookOver.After(since) {
 		since = r.replica.tookOver
 	}
-	return max(since.Add(returnWait).Sub(r.f.step.Now), 0)
+	return max(since.Add(p.ReturnWait()).Sub(r.f.step.Now), 0)
 }
 
 // expire closes a peer's session for good.

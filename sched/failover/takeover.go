@@ -60,10 +60,13 @@ func (c *Replica) takeOver() {
 // noteLateVoters sets backSince if a voter's link began well after the former owner's had ended. The majority was then
 // cut off itself, and the former owner may be on its way back too.
 func (c *Replica) noteLateVoters() {
-	lostAt := c.f.peers.Get(c.formerOwner).Since
+	former := c.f.peers.Get(c.formerOwner)
+	if former.ReturnWait() < msg.RelayedReturnWait {
+		return // More than its silence says that it is gone.
+	}
 	for _, voter := range c.View().Voters {
 		p := c.f.peers.Get(voter)
-		if p.Alive() && p.Since.Sub(lostAt) > warnAfter && p.Since.After(c.backSince) {
+		if p.Alive() && p.Since.Sub(former.Since) > warnAfter && p.Since.After(c.backSince) {
 			c.backSince = p.Since
 		}
 	}

@@ -11,9 +11,13 @@ import (
 // long, and nothing that it has is given up.
 const DefaultGrace = time.Minute
 
-// ReturnWait is how long a peer that was cut off waits for those that it has given up meanwhile. It is above two of
-// the longest pauses between dials of a lost peer: one until that reaches its relay, and one until it is found there.
-const ReturnWait = 15 * time.Second
+// A peer that was cut off waits a little longer for those that it has given up meanwhile: see [Presence.ReturnWait].
+const (
+	// ReturnWait is above the longest pause between two dials of a lost peer.
+	ReturnWait = 6 * time.Second
+	// RelayedReturnWait allows for two such pauses: one until a peer reaches its relay, and one until it is found there.
+	RelayedReturnWait = 15 * time.Second
+)
 
 // GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
 // period is for a returning peer to be dialled, and for a cut-off one to stop what must not run twice.
@@ -99,6 +103,18 @@ func (p Presence) Gone() bool { return !p.Alive() && !p.WaitedFor() }
 
 // MayRun reports whether the peer's process may still be running. Ask it before doing what must not happen twice.
 func (p Presence) MayRun() bool { return p.proof <= ProofRefusal }
+
+// ReturnWait says how long the peer is waited for by one whose own outage has just ended. A peer whose machine refuses
+// connections is not waiting for a relay.
+func (p Presence) ReturnWait() time.Duration {
+	switch {
+	case !p.MayRun():
+		return 0
+	case p.proof == ProofRefusal:
+		return ReturnWait
+	}
+	return RelayedReturnWait
+}
 
 // MayReturn reports whether the peer's disk may come back. Ask it before going on without what only that disk has.
 func (p Presence) MayReturn() bool { return p.proof < ProofPerson }

@@ -297,7 +297,7 @@ func TestANameOutlastsAnOutageOfAllLinks(t *testing.T) {
 		if holderReturns {
 			w.cut()
 		}
-		w.run(msg.ReturnWait - time.Second)
+		w.run(msg.RelayedReturnWait - time.Second)
 		if !slices.Equal(answers, []bool{wantCreated}) {
 			t.Errorf("the holder returns: %t; another actor was created: %v", holderReturns, answers)
 		}

@@ -256,7 +256,7 @@ func (l *leader) isOut(peer string) bool {
 		return false
 	}
 	p := l.d.presence.Watch(peer)
-	mayBeLate := p.MayRun() && l.d.step.Now.Sub(l.d.rejoinedAt) < msg.ReturnWait
+	mayBeLate := l.d.step.Now.Sub(l.d.rejoinedAt) < p.ReturnWait()
 	return !p.WaitedFor() && !mayBeLate
 }
 
