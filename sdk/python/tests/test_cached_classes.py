@@ -369,3 +369,16 @@ def test_calls_with_the_named_tuples_of_a_task_are_reused(project):
     assert project.run(script) == ["square"]
     assert project.run(script) == []
     assert project.out == "9\n"
+
+
+def test_rows_of_a_cached_call_s_class_have_one_key_after_an_uncached_stage(project):
+    script = """
+    import collections
+    load = cached(lambda: [collections.namedtuple("Row", "x")(3)])
+    total = cached(lambda rows: ran("total") or rows[0].x)
+    rows = raygo.get(raygo.remote(lambda rows: rows[:1]).remote(load.remote()))
+    print(raygo.get(total.remote(rows)))
+    """
+    assert project.run(script) == ["total"]
+    assert project.run(script) == []
+    assert project.out == "3\n"

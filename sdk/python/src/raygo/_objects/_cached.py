@@ -36,6 +36,12 @@ def is_of_script(cls: type) -> bool:
     return bool(cls.__flags__ & _HEAP_TYPE) and not _reducers.has_name(cls)
 
 
+def _is_made_by_call(cls: type) -> bool:
+    """Say whether a function has made a class that no global holds. Each run's workers make a module's class again."""
+    name = _reducers.full_name(cls)
+    return "<locals>" in name and " as " not in name
+
+
 class _Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         reduced = super().reducer_override(value)
@@ -44,6 +50,8 @@ class _Pickler(_values.Pickler):
         name = _class_names.of(value)
         if _class_names.is_lost_to_later_runs(value):
             unnamed[:] = [value.__name__]
+        elif _is_made_by_call(value):
+            _class_names.keep_id(value)
         make, (*definition, id, extra), *rest = reduced
         is_named = name not in ("", _class_names.UNKNOWN)
         return make, (*definition, name if is_named else id.removesuffix(name), extra), *rest

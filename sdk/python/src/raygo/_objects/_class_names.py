@@ -73,6 +73,12 @@ def is_lost_to_later_runs(cls: type) -> bool:
     return cls in _arrived_unknown and cls not in of_this_call
 
 
+def keep_id(cls: type) -> None:
+    """Have a class of the running call go by its ID from now on, as it will where a later run reads that result."""
+    if cls in of_this_call:
+        _names[cls] = ""
+
+
 def fields(cls: Any) -> list[str]:
     """List the fields of a class. One with other fields could not hold the instances of this one."""
     if isinstance(cls, enum.EnumMeta):
