@@ -382,3 +382,12 @@ def test_rows_of_a_cached_call_s_class_have_one_key_after_an_uncached_stage(proj
     assert project.run(script) == ["total"]
     assert project.run(script) == []
     assert project.out == "3\n"
+
+
+def test_a_set_of_instances_of_several_classes_has_one_key(project):
+    script = """
+    members = {enum.Enum(name, name).__members__[name] for name in "ABCDEFGH"}
+    print(raygo.get(cached(lambda members: ran("count") or len(members)).remote(members)))
+    """
+    assert project.run(script) == ["count"]
+    assert project.run(script) == []

@@ -71,7 +71,8 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        return digest + b"".join(self.parts.values())
+        # The order in which the walk has met them may be that of a set, which differs between runs.
+        return digest + b"".join(ascii(name).encode() + part for name, part in sorted(self.parts.items()))
 
     def _globals_in_texts(self) -> None:
         for scope in self.evaluating.values():

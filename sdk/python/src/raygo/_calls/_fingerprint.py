@@ -202,15 +202,16 @@ class Walk:
 
     def _of_instance(self, value: Any) -> bytes:
         cls = type(value)
+        module = str(cls.__module__)  # Cython's functions have a descriptor there.
         if cls is types.CellType:
             return self._ordered("cell", [_own_code.contents(value)])
         if cls is type(os.environ):
             self.words.add("environ")
         if _is_service(value):
             return self._ordered("service", [])
-        if cls.__module__.startswith("pathlib") and hasattr(cls, "__fspath__"):
+        if module.startswith("pathlib") and hasattr(cls, "__fspath__"):
             return self._ordered("path", [cls, str(value)])
-        if cls.__module__ in ("typing", "annotationlib"):  # their pickles have random IDs
+        if module in ("typing", "annotationlib"):  # their pickles have random IDs
             if hasattr(value, "__args__"):
                 return self._ordered("type", [value.__args__, getattr(value, "__metadata__", ()), value.__origin__])
             return self._ordered("type", [repr(value)])
@@ -224,9 +225,9 @@ class Walk:
             return self._ordered("remote", [value._function, *map(value._options.get, ("memoize", "runtime_env"))])
         if cls in (_reducers.CACHED, functools.cached_property):
             return self._ordered("cached", [getattr(value, name) for name in _own_code.WRAPPED[cls]])
-        if cls.__module__.startswith("numba.") and hasattr(value, "py_func"):  # its pickle has a random ID
+        if module.startswith("numba.") and hasattr(value, "py_func"):  # its pickle has a random ID
             return self._ordered("compiled", [value.py_func, getattr(value, "targetoptions", None)])
-        if f"{cls.__module__}.{cls.__name__}" in _random.GLOBAL and _random.global_name(value):
+        if f"{module}.{cls.__name__}" in _random.GLOBAL and _random.global_name(value):
             return self._ordered("random", [cls])  # as after `from random import choice`
         if isinstance(value, set | frozenset):
             return self._ordered("set", [cls, set(value), getattr(value, "__dict__", None)])
@@ -281,7 +282,7 @@ def _of_pickle(value: Any) -> bytes:
 
 def _is_raygos(value: object, name: str) -> bool:
     """Those classes are in modules above this one."""
-    return any(base.__name__ == name and base.__module__.startswith("raygo.") for base in type(value).__mro__)
+    return any(base.__name__ == name and str(base.__module__).startswith("raygo.") for base in type(value).__mro__)
 
 
 def _is_service(value: Any) -> bool:
