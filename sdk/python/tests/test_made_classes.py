@@ -137,6 +137,27 @@ def test_instances_are_saved_after_their_module_was_reloaded():
     assert done.stderr.count("whose name now belongs to another") == 1
 
 
+def test_a_reload_is_said_if_only_a_global_has_the_instances():
+    script = """
+    import importlib, rules
+
+    ORDERS = []
+
+    class Desk:
+        def add(self):
+            ORDERS.append(rules.Order())
+
+        def reload(self):
+            importlib.reload(rules)
+
+    desk = raygo.remote(checkpoint=True)(Desk).remote()
+    raygo.get([desk.add.remote(), desk.reload.remote(), desk.add.remote()])
+    """
+    with Cluster() as cluster:
+        write(cluster.shared, {"rules.py": "class Order: pass"})
+        assert "whose name now belongs to another" in cluster.add().drive(cluster.shared, script).stderr
+
+
 @pytest.mark.parametrize("first", ['enum.Enum("Code", {"OK": [1]})', "None"])
 def test_an_enum_that_the_actor_has_put_into_a_module_keeps_its_values(first):
     codes = f"""

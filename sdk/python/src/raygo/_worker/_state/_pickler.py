@@ -217,10 +217,10 @@ class Pickler(_values.Pickler):
         code = self._code
         if cls is code.cls:
             return _rebuild.own_class, ()
-        if self._met.get(cls) and not _reducers.has_name(cls):  # Its module has another now, as after a reload.
-            del self._met[cls]
+        has_lost_name = self._met.get(cls) and not _reducers.has_name(cls)  # as after a reload
+        if has_lost_name:
             self._suspect(Loss.REPLACED, cls)
-        if cls not in self._met:
+        if has_lost_name or cls not in self._met:
             if self._is_remade(cls):
                 return _as_unmatched("", _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls)))
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
