@@ -387,6 +387,8 @@ def test_rows_of_a_cached_call_s_class_have_one_key_after_an_uncached_stage(proj
 def test_a_set_of_instances_of_several_classes_has_one_key(project):
     script = """
     members = {enum.Enum(name, name).__members__[name] for name in "ABCDEFGH"}
+    members |= {dataclasses.make_dataclass(name, ["x"], frozen=True)(name) for name in "IJKLMNOP"}
+    members |= {lambda: 1, lambda: 2, lambda: 3, lambda: 4}
     print(raygo.get(cached(lambda members: ran("count") or len(members)).remote(members)))
     """
     assert project.run(script) == ["count"]

@@ -71,7 +71,7 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        # The order in which the walk has met them may be that of a set, which differs between runs.
+        # A set may have led to them in another order than in the last run.
         return digest + b"".join(ascii(name).encode() + part for name, part in sorted(self.parts.items()))
 
     def _globals_in_texts(self) -> None:

@@ -166,7 +166,8 @@ class Walk:
         return _hash(kind.encode(), b"".join([self._of(part) for part in parts]))
 
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
-        return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in parts])))
+        """`_definitions` numbers namesakes in the order of the walk, so that must not be a set's own."""
+        return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in sorted(parts, key=_definition_of)])))
 
     def _of_code(self, code: types.CodeType) -> bytes:
         counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
@@ -234,6 +235,8 @@ class Walk:
         reducer = _values.Pickler.dispatch_table.get(cls)
         reduced = reducer(value) if reducer else value.__reduce_ex__(5)
         if isinstance(reduced, str):
+            if "<locals>" in reduced:
+                raise IncomparableError(f"{reduced} is compiled, and does not show what it has captured")
             return self._ordered(
                 "global", [cls, getattr(value, "__module__", None), reduced, getattr(value, "__wrapped__", None)]
             )
@@ -264,6 +267,15 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
     return digest.digest()
+
+
+def _definition_of(value: Any) -> str:
+    """Name a function, a class, or the class of any other value. Lambdas differ by their code."""
+    if type(value) is types.FunctionType:
+        code = value.__code__
+        constants = [each for each in code.co_consts if type(each) in _FLAT]
+        return f"{value.__qualname__} {code.co_code!r} {code.co_names} {constants}"
+    return (value if issubclass(type(value), type) else type(value)).__qualname__
 
 
 def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:
