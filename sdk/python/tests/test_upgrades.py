@@ -304,7 +304,8 @@ def test_the_classes_that_a_lazily_imported_factory_has_made_stay_apart():
 
     shop = raygo.remote(checkpoint=True)(Shop).remote()
     raygo.get(shop.fill.remote())
-    print(raygo.get(raygo.upgrade(shop, raygo.remote(type("Later", (Shop,), {}))).rates.remote()))
+    later = raygo.remote(type("Later", (Shop,), {}))
+    print(raygo.get(raygo.upgrade(shop, later, keep=["taxes.Standard", "taxes.Tax"]).rates.remote()))
     """
     with Cluster() as cluster:
         write(cluster.shared, {"taxes.py": textwrap.dedent(factory)})
