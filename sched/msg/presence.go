@@ -15,7 +15,7 @@ const DefaultGrace = time.Minute
 const (
 	// ReturnWait is above the longest pause between two dials of a lost peer.
 	ReturnWait = 6 * time.Second
-	// RelayedReturnWait allows for two such pauses: one until a peer reaches its relay, and one until it is found there.
+	// RelayedReturnWait allows for two such pauses: until a peer reaches its relay, and until it is found there.
 	RelayedReturnWait = 15 * time.Second
 )
 

@@ -388,8 +388,19 @@ def test_a_set_of_instances_of_several_classes_has_one_key(project):
     script = """
     members = {enum.Enum(name, name).__members__[name] for name in "ABCDEFGH"}
     members |= {dataclasses.make_dataclass(name, ["x"], frozen=True)(name) for name in "IJKLMNOP"}
-    members |= {lambda: 1, lambda: 2, lambda: 3, lambda: 4}
+    members |= {(name, lambda name=name: name) for name in "QRSTUVWX"}
     print(raygo.get(cached(lambda members: ran("count") or len(members)).remote(members)))
     """
     assert project.run(script) == ["count"]
     assert project.run(script) == []
+
+
+def test_the_function_of_a_module_s_ufunc_is_compared(project):
+    for rate in (2, 30):
+        write(project.folder, {"lib.py": f"import numpy\nscale = numpy.frompyfunc(lambda x: x * {rate}, 1, 1)"})
+        for calls in (["use"], []):
+            assert (
+                project.run("import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.scale(1)).remote()))")
+                == calls
+            )
+            assert project.out == f"{rate}\n"

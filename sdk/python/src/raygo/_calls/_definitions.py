@@ -17,7 +17,7 @@ import re
 import sys
 import types
 from collections import Counter, deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Set
 from typing import Any
 
 from raygo._calls import _own_code, _top_level
@@ -52,6 +52,7 @@ class Reach(Walk):
         self.has_unknown_import = False
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
         self._namesakes: Counter[str] = Counter()
+        self._by_names = Walk(lambda _ref: b"ref")  # follows no definitions, and so numbers none
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
@@ -71,7 +72,7 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        # A set may have led to them in another order than in the last run.
+        # A large set may have led to them in another order than in the last run.
         return digest + b"".join(ascii(name).encode() + part for name, part in sorted(self.parts.items()))
 
     def _globals_in_texts(self) -> None:
@@ -87,6 +88,12 @@ class Reach(Walk):
             name += f" ({self._namesakes[name]})"
         self._waiting.append((name, content))
         return self._ordered("definition", [name.encode(errors="backslashreplace")])
+
+    def _in_steady_order(self, members: Set[Any]) -> Iterable[Any]:
+        """Namesakes, such as lambdas, are numbered in the order of the walk."""
+        if len(members) < 2 or _values.SCALARS.issuperset(map(type, members)):
+            return members
+        return sorted(members, key=self._by_names.digest)
 
     def _is_first(self, key: object) -> bool:
         is_first = key not in self._followed

@@ -9,6 +9,7 @@ Importable functions, classes and modules count by name here. `_definitions` fol
 from __future__ import annotations
 
 import functools
+import gc
 import hashlib
 import io
 import itertools
@@ -108,7 +109,7 @@ class Walk:
                 return _hash(b"scalars", marshal.dumps(value, _MARSHAL))
             return self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
-            return self._unordered(cls.__name__, value)
+            return self._unordered(cls.__name__, self._in_steady_order(value))
         if cls in (dict, types.MappingProxyType):
             return self._ordered("dict", [list(value), list(value.values())])
         if cls in (bytearray, memoryview, pickle.PickleBuffer):
@@ -166,8 +167,11 @@ class Walk:
         return _hash(kind.encode(), b"".join([self._of(part) for part in parts]))
 
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
-        """`_definitions` numbers namesakes in the order of the walk, so that must not be a set's own."""
-        return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in sorted(parts, key=_definition_of)])))
+        return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in parts])))
+
+    def _in_steady_order(self, members: Set[Any]) -> Iterable[Any]:
+        """Order a set alike in each run, if what this walk does depends on that."""
+        return members
 
     def _of_code(self, code: types.CodeType) -> bytes:
         counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
@@ -228,6 +232,9 @@ class Walk:
             return self._ordered("cached", [getattr(value, name) for name in _own_code.WRAPPED[cls]])
         if module.startswith("numba.") and hasattr(value, "py_func"):  # its pickle has a random ID
             return self._ordered("compiled", [value.py_func, getattr(value, "targetoptions", None)])
+        if cls is getattr(sys.modules.get("numpy"), "ufunc", None) and value.__name__.endswith("(vectorized)"):
+            functions = list(filter(callable, gc.get_referents(value)))  # No attribute has the user's function.
+            return self._ordered("ufunc", [functions, value.nin, value.nout, value.identity])
         if f"{module}.{cls.__name__}" in _random.GLOBAL and _random.global_name(value):
             return self._ordered("random", [cls])  # as after `from random import choice`
         if isinstance(value, set | frozenset):
@@ -267,15 +274,6 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
     return digest.digest()
-
-
-def _definition_of(value: Any) -> str:
-    """Name a function, a class, or the class of any other value. Lambdas differ by their code."""
-    if type(value) is types.FunctionType:
-        code = value.__code__
-        constants = [each for each in code.co_consts if type(each) in _FLAT]
-        return f"{value.__qualname__} {code.co_code!r} {code.co_names} {constants}"
-    return (value if issubclass(type(value), type) else type(value)).__qualname__
 
 
 def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:
