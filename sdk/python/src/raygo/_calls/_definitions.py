@@ -17,7 +17,7 @@ import re
 import sys
 import types
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Mapping, Set
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from raygo._calls import _own_code, _top_level
@@ -52,7 +52,7 @@ class Reach(Walk):
         self.has_unknown_import = False
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
         self._namesakes: Counter[str] = Counter()
-        self._by_names = Walk(lambda _ref: b"ref")  # follows no definitions, and so numbers none
+        self._by_names: Walk | None = None  # orders a set's members while `_unordered` walks them again
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
@@ -72,8 +72,7 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        # A large set may have led to them in another order than in the last run.
-        return digest + b"".join(ascii(name).encode() + part for name, part in sorted(self.parts.items()))
+        return digest + b"".join(self.parts.values())
 
     def _globals_in_texts(self) -> None:
         for scope in self.evaluating.values():
@@ -89,11 +88,26 @@ class Reach(Walk):
         self._waiting.append((name, content))
         return self._ordered("definition", [name.encode(errors="backslashreplace")])
 
-    def _in_steady_order(self, members: Set[Any]) -> Iterable[Any]:
-        """Namesakes, such as lambdas, are numbered in the order of the walk."""
-        if len(members) < 2 or _values.SCALARS.issuperset(map(type, members)):
-            return members
-        return sorted(members, key=self._by_names.digest)
+    def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
+        """Namesakes are numbered in the order of the walk, and that of a set differs between runs."""
+        if self._by_names:
+            return super()._unordered(kind, sorted(parts, key=self._by_names.digest))
+        done, waiting = len(self._done), len(self._waiting)
+        digest = super()._unordered(kind, parts)
+        met = [self._waiting.pop() for _ in range(len(self._waiting) - waiting)]
+        names = [re.sub(r" \(\d+\)$", "", name) for name, _ in met]
+        if len(set(names)) == len(names):
+            self._waiting += sorted(met, key=lambda part: part[0])
+            return digest
+        # The set has numbered some itself, such as lambdas. Undo that, and walk it again in the order of its content.
+        self._namesakes.subtract(names)
+        while len(self._done) > done:
+            self._done.popitem()
+        self._by_names = Walk(lambda _ref: b"ref")
+        try:
+            return self._unordered(kind, parts)
+        finally:
+            self._by_names = None
 
     def _is_first(self, key: object) -> bool:
         is_first = key not in self._followed

@@ -109,7 +109,7 @@ class Walk:
                 return _hash(b"scalars", marshal.dumps(value, _MARSHAL))
             return self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
-            return self._unordered(cls.__name__, self._in_steady_order(value))
+            return self._unordered(cls.__name__, value)
         if cls in (dict, types.MappingProxyType):
             return self._ordered("dict", [list(value), list(value.values())])
         if cls in (bytearray, memoryview, pickle.PickleBuffer):
@@ -168,10 +168,6 @@ class Walk:
 
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in parts])))
-
-    def _in_steady_order(self, members: Set[Any]) -> Iterable[Any]:
-        """Order a set alike in each run, if what this walk does depends on that."""
-        return members
 
     def _of_code(self, code: types.CodeType) -> bytes:
         counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
