@@ -404,3 +404,10 @@ def test_the_function_of_a_module_s_ufunc_is_compared(project):
                 == calls
             )
             assert project.out == f"{rate}\n"
+
+
+def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):
+    for name, rate in (("RAET", 1), ("RATE", 10)):
+        write(project.folder, {"lib.py": f"{name} = 10\ndef rate(): return globals().get('RATE', 1)"})
+        project.run("import lib\nprint(raygo.get(cached(lambda: lib.rate()).remote()))", PYTHONDONTWRITEBYTECODE="1")
+        assert project.out == f"{rate}\n"

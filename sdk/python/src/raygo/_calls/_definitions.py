@@ -52,7 +52,8 @@ class Reach(Walk):
         self.has_unknown_import = False
         self._waiting: deque[tuple[str, Callable[[], Any]]] = deque()
         self._namesakes: Counter[str] = Counter()
-        self._by_names: Walk | None = None  # orders a set's members while `_unordered` walks them again
+        self._by_names = Walk(lambda _ref: b"ref")  # follows no definitions, and so numbers none
+        self._is_walking_again = False  # see `_unordered`
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
@@ -72,7 +73,8 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        return digest + b"".join(self.parts.values())
+        # The names count too, since code may look a setting up by a text.
+        return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
     def _globals_in_texts(self) -> None:
         for scope in self.evaluating.values():
@@ -90,7 +92,7 @@ class Reach(Walk):
 
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         """Namesakes are numbered in the order of the walk, and that of a set differs between runs."""
-        if self._by_names:
+        if self._is_walking_again:
             return super()._unordered(kind, sorted(parts, key=self._by_names.digest))
         done, waiting = len(self._done), len(self._waiting)
         digest = super()._unordered(kind, parts)
@@ -103,11 +105,11 @@ class Reach(Walk):
         self._namesakes.subtract(names)
         while len(self._done) > done:
             self._done.popitem()
-        self._by_names = Walk(lambda _ref: b"ref")
+        self._is_walking_again = True
         try:
             return self._unordered(kind, parts)
         finally:
-            self._by_names = None
+            self._is_walking_again = False
 
     def _is_first(self, key: object) -> bool:
         is_first = key not in self._followed
