@@ -1,5 +1,7 @@
 """The classes of a script in cached results: each run gets its own, in every process."""
 
+import textwrap
+
 import pytest
 from peers import Cluster, write
 from test_cache import Project
@@ -404,6 +406,20 @@ def test_the_function_of_a_module_s_ufunc_is_compared(project):
                 == calls
             )
             assert project.out == f"{rate}\n"
+
+
+def test_the_order_and_the_version_of_a_whole_module_count(project):
+    script = """
+    def look():
+        import lib
+        return [name for name in vars(lib) if name.isupper()], lib.__version__
+
+    print(*raygo.get(cached(look).remote()))
+    """
+    for names, version in (("AB", 1), ("BA", 1), ("BA", 2)):
+        write(project.folder, {"lib.py": f"{names[0]} = {names[1]} = 0\n__version__ = {version}"})
+        project.run("import lib\n" + textwrap.dedent(script), PYTHONDONTWRITEBYTECODE="1")
+        assert project.out == f"{list(names)} {version}\n"
 
 
 def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):

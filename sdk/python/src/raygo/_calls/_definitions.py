@@ -33,6 +33,7 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
+_OF_IMPORT = frozenset("__cached__ __doc__ __file__ __loader__ __name__ __package__ __spec__".split())
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
@@ -185,7 +186,9 @@ class Reach(Walk):
         return effects
 
     def _all_globals(self, scope: Mapping[str, Any]) -> list[str]:
-        names = sorted(name for name in scope if not name.endswith("__") or name == "__getattr__")
+        """Their order counts, as a dict's does. That of a package's submodules depends on who has imported them."""
+        names = [name for name in list(scope) if _is_users_global(name, scope[name])]
+        names.sort(key=lambda name: name if type(scope[name]) is types.ModuleType else "")
         for name in names:
             self._global(scope, (name,))
         return names
@@ -315,6 +318,13 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
         is_beyond = short not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
         joined.setdefault("other code or settings" if is_beyond else short, set()).add(digest)
     return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
+
+
+def _is_users_global(name: str, value: Any) -> bool:
+    """Tell `__version__` from what Python and tools keep in a module."""
+    if not name.endswith("__") or name == "__getattr__":
+        return True
+    return name not in _OF_IMPORT and (type(value) in _values.SCALARS or type(value) is tuple)
 
 
 def _is_made_for_user(cls: type) -> bool:
