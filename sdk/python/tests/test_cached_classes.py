@@ -422,6 +422,13 @@ def test_the_order_and_the_version_of_a_whole_module_count(project):
         assert project.out == f"{list(names)} {version}\n"
 
 
+def test_the_order_of_globals_does_not_count_for_code_that_cannot_see_it(project):
+    write(project.folder, {"lib.py": "from numpy import *"})
+    script = "import lib\nraygo.get(cached(lambda name: ran('use') or getattr(lib, name)).remote('pi'))"
+    assert project.run(script) == ["use"]
+    assert project.run(script) == []
+
+
 def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):
     for name, rate in (("RAET", 1), ("RATE", 10)):
         write(project.folder, {"lib.py": f"{name} = 10\ndef rate(): return globals().get('RATE', 1)"})

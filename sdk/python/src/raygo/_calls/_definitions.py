@@ -33,9 +33,11 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
-_OF_IMPORT = frozenset("__cached__ __doc__ __file__ __loader__ __name__ __package__ __spec__".split())
+_OF_IMPORT = frozenset("__cached__ __file__ __loader__ __name__ __package__ __path__ __spec__".split())
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
+# Only code with these sees the order of globals. That may differ between runs, as after `from numpy import *`.
+_LISTERS = ("globals", "vars", "__dict__")
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
 _EVALUATORS = frozenset(("query", "eval"))
 
@@ -55,6 +57,7 @@ class Reach(Walk):
         self._namesakes: Counter[str] = Counter()
         self._by_names = Walk(lambda _ref: b"ref")  # follows no definitions, and so numbers none
         self._is_walking_again = False  # see `_unordered`
+        self._orders: dict[str, bytes] = {}  # parts for the modules that count as a whole
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
@@ -74,6 +77,8 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
+        if not self.words.isdisjoint(_LISTERS):
+            self.parts |= self._orders
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -186,9 +191,9 @@ class Reach(Walk):
         return effects
 
     def _all_globals(self, scope: Mapping[str, Any]) -> list[str]:
-        """Their order counts, as a dict's does. That of a package's submodules depends on who has imported them."""
         names = [name for name in list(scope) if _is_users_global(name, scope[name])]
-        names.sort(key=lambda name: name if type(scope[name]) is types.ModuleType else "")
+        self._orders[f"the order of {scope.get('__name__')}'s globals"] = hashlib.sha256(ascii(names).encode()).digest()
+        names.sort()
         for name in names:
             self._global(scope, (name,))
         return names
@@ -324,7 +329,7 @@ def _is_users_global(name: str, value: Any) -> bool:
     """Tell `__version__` from what Python and tools keep in a module."""
     if not name.endswith("__") or name == "__getattr__":
         return True
-    return name not in _OF_IMPORT and (type(value) in _values.SCALARS or type(value) is tuple)
+    return name not in _OF_IMPORT and (type(value) in _values.SCALARS or type(value) in (tuple, list))
 
 
 def _is_made_for_user(cls: type) -> bool:
