@@ -422,9 +422,9 @@ def test_the_order_and_the_version_of_a_whole_module_count(project):
         assert project.out == f"{list(names)} {version}\n"
 
 
-def test_the_order_of_globals_does_not_count_for_code_that_cannot_see_it(project):
+def test_the_order_that_a_star_import_gives_to_globals_does_not_count(project):
     write(project.folder, {"lib.py": "from numpy import *"})
-    script = "import lib\nraygo.get(cached(lambda name: ran('use') or getattr(lib, name)).remote('pi'))"
+    script = "import lib\nraygo.get(cached(lambda name: ran('use') or vars(lib)[name]).remote('pi'))"
     assert project.run(script) == ["use"]
     assert project.run(script) == []
 

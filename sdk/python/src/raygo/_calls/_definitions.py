@@ -33,11 +33,8 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
-_OF_IMPORT = frozenset("__cached__ __file__ __loader__ __name__ __package__ __path__ __spec__".split())
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
-# Only code with these sees the order of globals. That may differ between runs, as after `from numpy import *`.
-_LISTERS = ("globals", "vars", "__dict__")
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
 _EVALUATORS = frozenset(("query", "eval"))
 
@@ -57,7 +54,6 @@ class Reach(Walk):
         self._namesakes: Counter[str] = Counter()
         self._by_names = Walk(lambda _ref: b"ref")  # follows no definitions, and so numbers none
         self._is_walking_again = False  # see `_unordered`
-        self._orders: dict[str, bytes] = {}  # parts for the modules that count as a whole
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
@@ -77,8 +73,6 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-        if not self.words.isdisjoint(_LISTERS):
-            self.parts |= self._orders
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -191,9 +185,13 @@ class Reach(Walk):
         return effects
 
     def _all_globals(self, scope: Mapping[str, Any]) -> list[str]:
-        names = [name for name in list(scope) if _is_users_global(name, scope[name])]
-        self._orders[f"the order of {scope.get('__name__')}'s globals"] = hashlib.sha256(ascii(names).encode()).digest()
-        names.sort()
+        """Their order is taken from the source. That of `scope` differs between runs after `from numpy import *`."""
+        module = str(scope.get("__name__"))
+        bound = [] if module == "__main__" else _top_level.bound_names(module, _top_level.version(module))
+        if bound and self._is_first(("order", module)):
+            self._add(f"the order of {module}'s globals", lambda: ascii(bound).encode())
+        special = {"__getattr__", *bound, *(["__doc__"] if bound else [])}
+        names = sorted(name for name in scope if not name.endswith("__") or name in special)
         for name in names:
             self._global(scope, (name,))
         return names
@@ -323,13 +321,6 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
         is_beyond = short not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
         joined.setdefault("other code or settings" if is_beyond else short, set()).add(digest)
     return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
-
-
-def _is_users_global(name: str, value: Any) -> bool:
-    """Tell `__version__` from what Python and tools keep in a module."""
-    if not name.endswith("__") or name == "__getattr__":
-        return True
-    return name not in _OF_IMPORT and (type(value) in _values.SCALARS or type(value) in (tuple, list))
 
 
 def _is_made_for_user(cls: type) -> bool:

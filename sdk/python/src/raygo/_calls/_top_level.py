@@ -66,6 +66,21 @@ def imported(module: str, node: ast.ImportFrom) -> str:
 
 
 @functools.lru_cache(1024)
+def bound_names(module: str, _version: int) -> list[str]:
+    """List the globals that a module's statements bind, in their order. `_version` is as for `effects`."""
+    names: list[str] = []
+    for node, *_ in _steps(statements(module), False):
+        if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
+            names.append(node.name)
+        elif isinstance(node, (ast.Import, ast.ImportFrom)):
+            names += [alias.asname or alias.name for alias in node.names]
+        else:
+            variables = (each for each in ast.walk(node) if isinstance(each, ast.Name))
+            names += [each.id for each in variables if isinstance(each.ctx, ast.Store)]
+    return list(dict.fromkeys(names))
+
+
+@functools.lru_cache(1024)
 def imports(module: str, _version: int) -> list[str]:
     """List the names of what may be imported together with a module. `_version` is as for `effects`."""
     names = [module.rpartition(".")[0]]
