@@ -417,7 +417,7 @@ def test_the_order_and_the_version_of_a_whole_module_count(project):
     print(*raygo.get(cached(look).remote()))
     """
     for names, version in (("AB", 1), ("BA", 1), ("BA", 2)):
-        write(project.folder, {"lib.py": f"{names[0]} = {names[1]} = 0\n__version__ = {version}"})
+        write(project.folder, {"lib.py": f"if 0: A = B = 1\n{names[0]} = {names[1]} = 0\n__version__ = {version}"})
         project.run("import lib\n" + textwrap.dedent(script), PYTHONDONTWRITEBYTECODE="1")
         assert project.out == f"{list(names)} {version}\n"
 

@@ -190,7 +190,7 @@ class Reach(Walk):
         bound = [] if module == "__main__" else _top_level.bound_names(module, _top_level.version(module))
         if bound and self._is_first(("order", module)):
             self._add(f"the order of {module}'s globals", lambda: ascii(bound).encode())
-        special = {"__getattr__", *bound, *(["__doc__"] if bound else [])}
+        special = {"__getattr__"} if module == "__main__" else {"__getattr__", "__doc__", "__annotations__", *bound}
         names = sorted(name for name in scope if not name.endswith("__") or name in special)
         for name in names:
             self._global(scope, (name,))

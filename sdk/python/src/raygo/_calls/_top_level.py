@@ -67,7 +67,7 @@ def imported(module: str, node: ast.ImportFrom) -> str:
 
 @functools.lru_cache(1024)
 def bound_names(module: str, _version: int) -> list[str]:
-    """List the globals that a module's statements bind, in their order. `_version` is as for `effects`."""
+    """List the globals that a module's statements bind, once for each. `_version` is as for `effects`."""
     names: list[str] = []
     for node, *_ in _steps(statements(module), False):
         if isinstance(node, (*FUNCTIONS, ast.ClassDef)):
@@ -77,7 +77,7 @@ def bound_names(module: str, _version: int) -> list[str]:
         else:
             variables = (each for each in ast.walk(node) if isinstance(each, ast.Name))
             names += [each.id for each in variables if isinstance(each.ctx, ast.Store)]
-    return list(dict.fromkeys(names))
+    return names
 
 
 @functools.lru_cache(1024)
