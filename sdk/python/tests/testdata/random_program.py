@@ -99,11 +99,9 @@ class Chain:
 class AsyncChain(Chain):
     """An async actor runs its calls in no fixed order, so they leave its state alone."""
 
-    def add(self, shape: Shape, /, *args: Any, **kwargs: Any) -> Any:
-        return make(shape, digest((self.kept, args, kwargs)))
-
-    async def idle(self) -> None:
-        pass
+    async def add(self, shape: Shape, /, *args: Any, **kwargs: Any) -> Any:
+        """A ref among the arguments may be that of a call which this one has overtaken, so the loop must stay free."""
+        return make(shape, await asyncio.to_thread(digest, (self.kept, args, kwargs)))
 
 
 class Sequential:
@@ -124,7 +122,8 @@ class Sequential:
         return self._apply(cls, args, kwargs)
 
     def add(self, actor: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        return Box(self._apply(actor.add, args, kwargs))
+        result = self._apply(actor.add, args, kwargs)
+        return Box(asyncio.run(result) if isinstance(actor, AsyncChain) else result)
 
     def read(self, how: str, refs: list[Any]) -> list[Any]:
         return [ref.value for ref in refs]
