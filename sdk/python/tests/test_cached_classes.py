@@ -1,5 +1,6 @@
 """The classes of a script in cached results: each run gets its own, in every process."""
 
+import sys
 import textwrap
 
 import pytest
@@ -427,6 +428,15 @@ def test_the_order_that_a_star_import_gives_to_globals_does_not_count(project):
     script = "import lib\nraygo.get(cached(lambda name: ran('use') or vars(lib)[name]).remote('pi'))"
     assert project.run(script) == ["use"]
     assert project.run(script) == []
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs the type statement")
+def test_the_meaning_of_a_type_alias_counts(project):
+    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or str(lib.Tree.__value__)).remote()))"
+    for leaf in ("int", "float"):
+        write(project.folder, {"lib.py": f"type Tree = list[Tree] | {leaf}"})
+        assert [project.run(script) for _ in range(2)] == [["use"], []]
+        assert project.out == f"list[Tree] | {leaf}\n"
 
 
 def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):

@@ -190,7 +190,9 @@ class Reach(Walk):
         bound = [] if module == "__main__" else _top_level.bound_names(module, _top_level.version(module))
         if bound and self._is_first(("order", module)):
             self._add(f"the order of {module}'s globals", lambda: ascii(bound).encode())
-        special = {"__getattr__"} if module == "__main__" else {"__getattr__", "__doc__", "__annotations__", *bound}
+        special = {"__getattr__"} if module == "__main__" else {"__getattr__", "__doc__", *bound}
+        if module != "__main__" and scope.get("__annotations__"):  # Looking at a module's makes an empty dict.
+            special.add("__annotations__")
         names = sorted(name for name in scope if not name.endswith("__") or name in special)
         for name in names:
             self._global(scope, (name,))

@@ -212,6 +212,12 @@ class Walk:
             return self._ordered("service", [])
         if module.startswith("pathlib") and hasattr(cls, "__fspath__"):
             return self._ordered("path", [cls, str(value)])
+        if cls.__name__ == "TypeAliasType" and module in ("typing", "typing_extensions"):
+            try:
+                meaning = value.__value__
+            except Exception:  # It names what only a type checker imports, so no call can read it either.
+                meaning = None
+            return self._ordered("alias", [value.__name__, meaning])
         if module in ("typing", "annotationlib"):  # their pickles have random IDs
             if hasattr(value, "__args__"):
                 return self._ordered("type", [value.__args__, getattr(value, "__metadata__", ()), value.__origin__])
