@@ -439,6 +439,14 @@ def test_the_meaning_of_a_type_alias_counts(project):
         assert project.out == f"list[Tree] | {leaf}\n"
 
 
+def test_the_bound_of_a_type_variable_counts(project):
+    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.T.__bound__.__name__).remote()))"
+    for bound in ("int", "float"):
+        write(project.folder, {"lib.py": f"import typing\nT = typing.TypeVar('T', bound={bound})"})
+        assert [project.run(script) for _ in range(2)] == [["use"], []]
+        assert project.out == f"{bound}\n"
+
+
 def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):
     for name, rate in (("RAET", 1), ("RATE", 10)):
         write(project.folder, {"lib.py": f"{name} = 10\ndef rate(): return globals().get('RATE', 1)"})

@@ -38,6 +38,12 @@ _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
+# The attributes that say what a named type stands for.
+_MEANINGS = {
+    "NewType": ("__supertype__",),
+    "TypeAliasType": ("__value__", "__type_params__"),
+    "TypeVar": ("__bound__", "__constraints__", "__default__"),
+}
 
 
 class IncomparableError(Exception):
@@ -212,12 +218,8 @@ class Walk:
             return self._ordered("service", [])
         if module.startswith("pathlib") and hasattr(cls, "__fspath__"):
             return self._ordered("path", [cls, str(value)])
-        if cls.__name__ == "TypeAliasType" and module in ("typing", "typing_extensions"):
-            try:
-                meaning = value.__value__
-            except Exception:  # It names what only a type checker imports, so no call can read it either.
-                meaning = None
-            return self._ordered("alias", [value.__name__, meaning])
+        if module in ("typing", "typing_extensions") and cls.__name__ in _MEANINGS:
+            return self._ordered("named type", [repr(value), *(_evaluated(value, x) for x in _MEANINGS[cls.__name__])])
         if module in ("typing", "annotationlib"):  # their pickles have random IDs
             if hasattr(value, "__args__"):
                 return self._ordered("type", [value.__args__, getattr(value, "__metadata__", ()), value.__origin__])
@@ -276,6 +278,14 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
     return digest.digest()
+
+
+def _evaluated(value: Any, attribute: str) -> Any:
+    """Return None for an attribute that names what only a type checker imports. No call can read that either."""
+    try:
+        return getattr(value, attribute)
+    except Exception:
+        return None
 
 
 def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:
