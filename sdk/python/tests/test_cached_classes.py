@@ -1,8 +1,5 @@
 """The classes of a script in cached results: each run gets its own, in every process."""
 
-import sys
-import textwrap
-
 import pytest
 from peers import Cluster, write
 from test_cache import Project
@@ -385,70 +382,3 @@ def test_rows_of_a_cached_call_s_class_have_one_key_after_an_uncached_stage(proj
     assert project.run(script) == ["total"]
     assert project.run(script) == []
     assert project.out == "3\n"
-
-
-def test_a_set_of_instances_of_several_classes_has_one_key(project):
-    script = """
-    members = {enum.Enum(name, name).__members__[name] for name in "ABCDEFGH"}
-    members |= {dataclasses.make_dataclass(name, ["x"], frozen=True)(name) for name in "IJKLMNOP"}
-    members |= {(name, lambda name=name: name) for name in "QRSTUVWX"}
-    print(raygo.get(cached(lambda members: ran("count") or len(members)).remote(members)))
-    """
-    assert project.run(script) == ["count"]
-    assert project.run(script) == []
-
-
-def test_the_function_of_a_module_s_ufunc_is_compared(project):
-    for rate in (2, 30):
-        write(project.folder, {"lib.py": f"import numpy\nscale = numpy.frompyfunc(lambda x: x * {rate}, 1, 1)"})
-        for calls in (["use"], []):
-            assert (
-                project.run("import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.scale(1)).remote()))")
-                == calls
-            )
-            assert project.out == f"{rate}\n"
-
-
-def test_the_order_and_the_version_of_a_whole_module_count(project):
-    script = """
-    def look():
-        import lib
-        return [name for name in vars(lib) if name.isupper()], lib.__version__
-
-    print(*raygo.get(cached(look).remote()))
-    """
-    for names, version in (("AB", 1), ("BA", 1), ("BA", 2)):
-        write(project.folder, {"lib.py": f"if 0: A = B = 1\n{names[0]} = {names[1]} = 0\n__version__ = {version}"})
-        project.run("import lib\n" + textwrap.dedent(script), PYTHONDONTWRITEBYTECODE="1")
-        assert project.out == f"{list(names)} {version}\n"
-
-
-def test_the_order_that_a_star_import_gives_to_globals_does_not_count(project):
-    write(project.folder, {"lib.py": "from numpy import *"})
-    script = "import lib\nraygo.get(cached(lambda name: ran('use') or vars(lib)[name]).remote('pi'))"
-    assert project.run(script) == ["use"]
-    assert project.run(script) == []
-
-
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs the type statement")
-def test_the_meaning_of_a_type_alias_counts(project):
-    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or str(lib.Tree.__value__)).remote()))"
-    for leaf in ("int", "float"):
-        write(project.folder, {"lib.py": f"type Tree = list[Tree] | {leaf}"})
-        assert [project.run(script) for _ in range(2)] == [["use"], []]
-        assert project.out == f"list[Tree] | {leaf}\n"
-
-
-def test_the_bound_of_a_type_variable_counts(project):
-    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.T.__bound__.__name__).remote()))"
-    for bound in ("int", "float"):
-        write(project.folder, {"lib.py": f"import typing\nT = typing.TypeVar('T', bound={bound})"})
-        assert [project.run(script) for _ in range(2)] == [["use"], []]
-        assert project.out == f"{bound}\n"
-
-
-def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):
-    for name, rate in (("RAET", 1), ("RATE", 10)):
-        write(project.folder, {"lib.py": f"{name} = 10\ndef rate(): return globals().get('RATE', 1)"})
-        project.run("import lib\nprint(raygo.get(cached(lambda: lib.rate()).remote()))", PYTHONDONTWRITEBYTECODE="1")
-        assert project.out == f"{rate}\n"

@@ -20,11 +20,11 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from raygo._calls import _own_code, _top_level
+from raygo._calls import _hints, _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
-from raygo._objects import _annotations, _reducers, _values
+from raygo._objects import _reducers, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
 
@@ -33,6 +33,7 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
+_SLOTS = (types.MemberDescriptorType, types.GetSetDescriptorType)
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
@@ -56,6 +57,8 @@ class Reach(Walk):
         self._is_walking_again = False  # see `_unordered`
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
+        # The special members of classes that count only once some code has named them: see `_counts`.
+        self._special: list[tuple[type, str]] = []
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
@@ -73,6 +76,7 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
+                self._named_members()
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -80,6 +84,14 @@ class Reach(Walk):
         for scope in self.evaluating.values():
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
                 self._global(scope, (name,))
+
+    def _named_members(self) -> None:
+        special, self._special = self._special, []
+        for cls, name in special:
+            if name in self.words or name in self.texts:
+                self._add(f"{cls.__qualname__}.{name}", functools.partial(self._setting, vars(cls)[name]))
+            else:
+                self._special.append((cls, name))
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
         """Make a part, and return the digest of its name."""
@@ -158,7 +170,15 @@ class Reach(Walk):
             self._import(statement, scope.get("__package__"))
         cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
         values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
+        values += [function.__name__, function.__doc__, self._with_quoted(scope, _hints.of_function(function))]
         return function.__code__, list(vars(function)), list(map(self._setting, values))
+
+    def _with_quoted(self, scope: Mapping[str, Any], hints: Any) -> Any:
+        """Return what counts of some type hints, and make parts of the globals that they name in quotes."""
+        hints = self._setting(hints)
+        for home, chain in _hints.quoted_globals(hints, scope):
+            self._global(home, chain)
+        return hints
 
     def _setup(self, module: str) -> None:
         """Make parts of what importing a module does to a worker. The top level of the script does not run there."""
@@ -202,17 +222,18 @@ class Reach(Walk):
         """Make a part of a global. Of `config.RATE` only that attribute counts, so other settings may change."""
         if chain[0] not in scope:
             return
-        name, value = f"{scope.get('__name__')}.{chain[0]}", scope[chain[0]]
+        name, value, home = f"{scope.get('__name__')}.{chain[0]}", scope[chain[0]], scope
         for attribute in chain[1:]:
             if type(value) is types.ModuleType:
                 self._setup(value.__name__)
+                home = vars(value)
             inner = self._attribute(value, attribute)
             if inner is ABSENT:
                 break
             name = f"{value.__name__ if type(value) is types.ModuleType else name}.{attribute}"
             value = inner
         if self._is_first((id(scope), chain, name)):
-            self._add(name, lambda: self._setting(value))
+            self._add(name, lambda: self._with_quoted(home, value) if _hints.is_hint(value) else self._setting(value))
 
     def _attribute(self, holder: Any, name: str) -> Any:
         """Return an attribute that is read without running any code, or else ABSENT."""
@@ -258,7 +279,13 @@ class Reach(Walk):
     def _class(self, cls: type) -> Any:
         self._bases.append(cls)
         members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
-        return type(cls), cls.__bases__, sorted(members.items()), self._setting(_declarations(cls))
+        self._special += [(cls, name) for name in sorted(vars(cls).keys() - members.keys()) if _is_content(cls, name)]
+        # A class that travels by value has neither the order of its members nor its module's globals in a worker.
+        is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
+        order = [name for name in members if is_imported and not _is_special(name)]
+        scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
+        declared = self._setting([order, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
+        return type(cls), cls.__bases__, sorted(members.items()), declared
 
 
 class _WithoutSetup(Reach):
@@ -340,21 +367,31 @@ def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
 def _counts(cls: type, name: str, value: Any) -> bool:
     """Say whether a member of a class counts. Libraries add much under special names that differs between runs."""
     kind = type(value)
-    if name in _BOOKKEEPING or kind in (types.MemberDescriptorType, types.GetSetDescriptorType):
+    if name in _BOOKKEEPING or kind in _SLOTS:
         return False
     if name == "__doc__":
         return not str(value).startswith(f"{cls.__name__}(")  # not the one that a dataclass makes of its defaults
     if name == "__hash__" and hasattr(cls, "__attrs_attrs__"):  # its code has the hash of a string
         return False
-    if name.startswith("_") and name.endswith("_"):
+    if _is_special(name):
         return kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
     return not (isinstance(cls, enum.EnumMeta) and name in cls.__members__)
 
 
-def _declarations(cls: Any) -> list[Any]:
+def _is_special(name: str) -> bool:
+    return name.startswith("_") and name.endswith("_")
+
+
+def _is_content(cls: type, name: str) -> bool:
+    """Say whether a member that `_counts` leaves out may be the user's data, such as `__columns__ = ["a", "b"]`."""
+    is_pythons = name in _BOOKKEEPING or name in ("__doc__", "__hash__") or type(vars(cls)[name]) in _SLOTS
+    return _is_special(name) and not is_pythons
+
+
+def _fields(cls: Any) -> list[Any]:
     """List the fields of a class, which libraries keep under special names."""
     names = vars(cls)
-    declared: list[Any] = [_annotations.of(cls) if _annotations.ARE_LAZY else names.get("__annotations__", {})]
+    declared: list[Any] = [names.get("_fields_")]
     if isinstance(cls, enum.EnumMeta):
         members: Any = cls.__members__
         declared += [(name, member.value) for name, member in members.items()]

@@ -8,6 +8,7 @@ Importable functions, classes and modules count by name here. `_definitions` fol
 
 from __future__ import annotations
 
+import dis
 import functools
 import gc
 import hashlib
@@ -21,7 +22,7 @@ import types
 from collections.abc import Callable, Iterable, Set
 from typing import Any
 
-from raygo._calls import _own_code
+from raygo._calls import _hints, _own_code
 from raygo._objects import _random, _reducers, _repeatable, _values
 from raygo._objects._refs import ObjectRef
 
@@ -38,12 +39,8 @@ _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
-# The attributes that say what a named type stands for.
-_MEANINGS = {
-    "NewType": ("__supertype__",),
-    "TypeAliasType": ("__value__", "__type_params__"),
-    "TypeVar": ("__bound__", "__constraints__", "__default__"),
-}
+# The classes of those packages that hold data, apart from exceptions.
+_DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.table.", "rich.text.", "rich.tree.")
 
 
 class IncomparableError(Exception):
@@ -181,8 +178,9 @@ class Walk:
         handlers = getattr(code, "co_exceptiontable", b"")
         self.words.update(code.co_names)
         self.texts.update(each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT)
-        layout = marshal.dumps((code.co_code, handlers, counts, names), _MARSHAL)
-        return self._ordered("code", [layout, code.co_consts])
+        steps, constants = _without_line(code) if "__firstlineno__" in code.co_names else (code.co_code, code.co_consts)
+        layout = marshal.dumps((steps, handlers, counts, names), _MARSHAL)
+        return self._ordered("code", [layout, constants])
 
     def _of_function(self, function: types.FunctionType) -> bytes:
         """A decorator's wrapper has the name of the function inside, and counts with what it has captured."""
@@ -218,8 +216,8 @@ class Walk:
             return self._ordered("service", [])
         if module.startswith("pathlib") and hasattr(cls, "__fspath__"):
             return self._ordered("path", [cls, str(value)])
-        if module in ("typing", "typing_extensions") and cls.__name__ in _MEANINGS:
-            return self._ordered("named type", [repr(value), *(_evaluated(value, x) for x in _MEANINGS[cls.__name__])])
+        if meanings := _hints.meanings(value):
+            return self._ordered("named type", [repr(value), *meanings])
         if module in ("typing", "annotationlib"):  # their pickles have random IDs
             if hasattr(value, "__args__"):
                 return self._ordered("type", [value.__args__, getattr(value, "__metadata__", ()), value.__origin__])
@@ -280,12 +278,13 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     return digest.digest()
 
 
-def _evaluated(value: Any, attribute: str) -> Any:
-    """Return None for an attribute that names what only a type checker imports. No call can read that either."""
-    try:
-        return getattr(value, attribute)
-    except Exception:
-        return None
+def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:
+    """Return the instructions and constants of a class's body, without the number of its line that Python 3.13 adds."""
+    steps = [step for step in dis.get_instructions(body) if step.opname != "EXTENDED_ARG"]
+    kept = [step for step, following in itertools.pairwise([*steps, steps[0]]) if following.argval != "__firstlineno__"]
+    # The line may share its place among the constants with an equal number, so those are listed by their use.
+    operations = [(step.opname, None if step.opcode in dis.hasconst else step.arg) for step in kept]
+    return marshal.dumps(operations, _MARSHAL), tuple(step.argval for step in kept if step.opcode in dis.hasconst)
 
 
 def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:
@@ -310,7 +309,7 @@ def _is_raygos(value: object, name: str) -> bool:
 def _is_service(value: Any) -> bool:
     cls = type(value)
     if str(cls.__module__).partition(".")[0] in SERVICES:
-        return True
+        return not (issubclass(cls, BaseException) or f"{cls.__module__}.{cls.__name__}".startswith(_DATA_CLASSES))
     if issubclass(cls, io.IOBase):  # a log, or the standard output
         return not value.closed and not value.readable()
     is_logger = issubclass(cls, getattr(sys.modules.get("logging"), "Filterer", ()))

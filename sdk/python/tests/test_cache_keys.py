@@ -1,0 +1,136 @@
+"""What the key of a cached call sees of sets, whole modules, classes and types."""
+
+import sys
+import textwrap
+
+import pytest
+from peers import write
+from test_cache import Project
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+def test_a_set_of_instances_of_several_classes_has_one_key(project):
+    script = """
+    members = {enum.Enum(name, name).__members__[name] for name in "ABCDEFGH"}
+    members |= {dataclasses.make_dataclass(name, ["x"], frozen=True)(name) for name in "IJKLMNOP"}
+    members |= {(name, lambda name=name: name) for name in "QRSTUVWX"}
+    print(raygo.get(cached(lambda members: ran("count") or len(members)).remote(members)))
+    """
+    assert project.run(script) == ["count"]
+    assert project.run(script) == []
+
+
+def test_the_function_of_a_module_s_ufunc_is_compared(project):
+    for rate in (2, 30):
+        write(project.folder, {"lib.py": f"import numpy\nscale = numpy.frompyfunc(lambda x: x * {rate}, 1, 1)"})
+        for calls in (["use"], []):
+            assert (
+                project.run("import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.scale(1)).remote()))")
+                == calls
+            )
+            assert project.out == f"{rate}\n"
+
+
+def test_the_order_and_the_version_of_a_whole_module_count(project):
+    script = """
+    def look():
+        import lib
+        return [name for name in vars(lib) if name.isupper()], lib.__version__
+
+    print(*raygo.get(cached(look).remote()))
+    """
+    for names, version in (("AB", 1), ("BA", 1), ("BA", 2)):
+        write(project.folder, {"lib.py": f"if 0: A = B = 1\n{names[0]} = {names[1]} = 0\n__version__ = {version}"})
+        project.run("import lib\n" + textwrap.dedent(script), PYTHONDONTWRITEBYTECODE="1")
+        assert project.out == f"{list(names)} {version}\n"
+
+
+def test_the_order_that_a_star_import_gives_to_globals_does_not_count(project):
+    write(project.folder, {"lib.py": "from numpy import *"})
+    script = "import lib\nraygo.get(cached(lambda name: ran('use') or vars(lib)[name]).remote('pi'))"
+    assert project.run(script) == ["use"]
+    assert project.run(script) == []
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="needs the type statement")
+def test_the_meaning_of_a_type_alias_counts(project):
+    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or str(lib.Tree.__value__)).remote()))"
+    for leaf in ("int", "float"):
+        write(project.folder, {"lib.py": f"type Tree = list[Tree] | {leaf}"})
+        assert [project.run(script) for _ in range(2)] == [["use"], []]
+        assert project.out == f"list[Tree] | {leaf}\n"
+
+
+def test_the_bound_of_a_type_variable_counts(project):
+    script = "import lib\nprint(raygo.get(cached(lambda: ran('use') or lib.T.__bound__.__name__).remote()))"
+    for bound in ("int", "float"):
+        write(project.folder, {"lib.py": f"import typing\nT = typing.TypeVar('T', bound={bound})"})
+        assert [project.run(script) for _ in range(2)] == [["use"], []]
+        assert project.out == f"{bound}\n"
+
+
+def test_a_renamed_setting_that_is_looked_up_by_a_text_is_a_change(project):
+    for name, rate in (("RAET", 1), ("RATE", 10)):
+        write(project.folder, {"lib.py": f"{name} = 10\ndef rate(): return globals().get('RATE', 1)"})
+        project.run("import lib\nprint(raygo.get(cached(lambda: lib.rate()).remote()))", PYTHONDONTWRITEBYTECODE="1")
+        assert project.out == f"{rate}\n"
+
+
+# Each is a module in which an edit replaces KIND, and an expression that finds KIND again.
+FOUND_AT_RUN_TIME = {
+    "annotation": ("def f(x: KIND): ...", "lib.f.__annotations__['x']"),
+    "annotated_class": ("class A: kind = KIND\ndef f(x: A): ...", "lib.f.__annotations__['x'].kind"),
+    "quoted_argument": ("class A: kind = KIND\ndef f(x: List['A']): ...", "args(hints(lib.f)['x'])[0].kind"),
+    "quoted_twice": ("class B: a: 'List[\"A\"]'\nclass A: kind = KIND", "args(hints(lib.B)['a'])[0].kind"),
+    "quoted_alias": ("L = List['A']\nclass B: a: 'L'\nclass A: kind = KIND", "args(hints(lib.B)['a'])[0].kind"),
+    "quoted_bound": (
+        "T = TypeVar('T', bound='A')\nclass A: kind = KIND",
+        "getattr(sys.modules[lib.T.__module__], lib.T.__bound__.__forward_arg__).kind",
+    ),
+    "generic_base": ("class A(List[KIND]): ...", "args(lib.A().__orig_bases__[0])[0]"),
+    "special_member": ("class A: __kinds__ = [KIND]", "lib.A().__kinds__[0]"),
+    "assigned_docstring": ("def doc(f): f.__doc__ = str(KIND); return f\n@doc\ndef f(): ...", "lib.f.__doc__"),
+    "exception_of_asyncio": ("import asyncio\nerror = asyncio.CancelledError(KIND)", "lib.error.args[0]"),
+}
+if sys.version_info >= (3, 12):
+    FOUND_AT_RUN_TIME["type_parameter"] = ("def f[T: KIND](): ...", "lib.f.__type_params__[0].__bound__")
+if sys.version_info >= (3, 13):
+    FOUND_AT_RUN_TIME["default_of_parameters"] = ("P = ParamSpec('P', default=[KIND])", "lib.P.__default__[0]")
+
+
+def test_what_code_finds_in_types_and_special_members_counts(project):
+    script = "import sys\nfrom typing import get_args as args, get_type_hints as hints\n"
+    for name, (_, expression) in FOUND_AT_RUN_TIME.items():
+        call = f"cached(lambda: ran('{name}') or {expression.replace('lib.', name + '.')}).remote()"
+        script += f"import {name}\nprint('{name}', raygo.get({call}))\n"
+    for kind in (int, float):
+        for name, (module, _) in FOUND_AT_RUN_TIME.items():
+            write(project.folder, {f"{name}.py": "from typing import *\n" + module.replace("KIND", kind.__name__)})
+        for calls in (sorted(FOUND_AT_RUN_TIME), []):
+            assert project.run(script) == calls
+            assert project.out.splitlines() == [f"{name} {kind}" for name in FOUND_AT_RUN_TIME]
+
+
+def test_the_order_of_a_module_s_class_counts(project):
+    script = "import lib\nprint(*raygo.get(cached(lambda: [x for x in vars(lib.Steps) if x.isupper()]).remote()))"
+    for names in ("AB", "BA"):
+        write(project.folder, {"lib.py": f"class Steps: {names[0]} = {names[1]} = 0"})
+        project.run(script, PYTHONDONTWRITEBYTECODE="1")
+        assert project.out.split() == list(names)
+
+
+def test_the_text_of_a_literal_names_no_global(project):
+    module = """
+    from __future__ import annotations
+    import sqlite3, typing
+    db = sqlite3.connect(":memory:")
+    Source = typing.Literal["db"]
+    def load(source: typing.Literal["db"], other: Source, third: typing.Annotated[str, "db"]): return source
+    """
+    write(project.folder, {"lib.py": module})
+    script = "import lib\nraygo.get(cached(lambda: ran('use') or lib.load('db', 'db', 'db')).remote())"
+    assert [project.run(script) for _ in range(2)] == [["use"], []]
