@@ -27,7 +27,14 @@ type idleness struct {
 // watchIdleCPUs checks only the bound of law 4, from now on.
 func (l *laws) watchIdleCPUs() {
 	l.idleCPUs()
-	l.w.after(idleCheckEvery, l.watchIdleCPUs)
+	// Checks a second apart may each meet another task of a pipeline, which has only just become ready.
+	next := idleCheckEvery
+	for _, x := range l.idle {
+		if idle := l.w.now - x.since; idle > 0 && idle <= idleMost {
+			next = lawEvery
+		}
+	}
+	l.w.after(next, l.watchIdleCPUs)
 }
 
 // idleCPUs checks the bound of law 4. Unlike starving, it is not satisfied by tasks that start at other peers.

@@ -20,8 +20,9 @@ var (
 const betweenSites = 30 * time.Millisecond
 
 // runTwoSites starts the far peers before the founder's neighbours, so that they are the registry's first voters.
-func runTwoSites(t *testing.T, f func(s *site)) {
+func runTwoSites(t *testing.T, fullMesh int, f func(s *site)) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		s.fullMesh = fullMesh
 		for _, a := range nearSite {
 			for _, b := range farSite {
 				s.SetLink(s.Peer(a).Name, s.Peer(b).Name, hosts.Link{Latency: betweenSites, Bandwidth: 5 << 20})
@@ -57,7 +58,7 @@ func (s *site) putNoise(ctx context.Context, size int, opts ...raygo.PutOption) 
 }
 
 func TestJobsAndNamesHaveTheirQuorumAtOneSite(t *testing.T) {
-	runTwoSites(t, func(s *site) {
+	runTwoSites(t, *fullMesh, func(s *site) {
 		for range 12 {
 			ctx, session := s.mustSession("first", raygo.Detached())
 			time.Sleep(time.Second)
@@ -73,8 +74,9 @@ func TestJobsAndNamesHaveTheirQuorumAtOneSite(t *testing.T) {
 	})
 }
 
+// Only peers that are connected share a transfer, so these keep their idle connections.
 func TestAValueCrossesToASiteOnce(t *testing.T) {
-	runTwoSites(t, func(s *site) {
+	runTwoSites(t, len(nearSite)+len(farSite), func(s *site) {
 		ctx, _ := s.mustSession("first")
 		for _, size := range []int{1 << 20, 12 << 20} {
 			value, before := s.putNoise(ctx, size), s.crossed()
@@ -92,7 +94,7 @@ func TestAValueCrossesToASiteOnce(t *testing.T) {
 }
 
 func TestReadersOutliveThePeerThatImportsForThem(t *testing.T) {
-	runTwoSites(t, func(s *site) {
+	runTwoSites(t, *fullMesh, func(s *site) {
 		ctx, _ := s.mustSession("first")
 		value := s.putNoise(ctx, 12<<20)
 		defer raygo.Release(lengthOf.Options(s.onlyAt("far1")).RemoteArgs(ctx, value))
@@ -108,7 +110,7 @@ func TestReadersOutliveThePeerThatImportsForThem(t *testing.T) {
 }
 
 func TestTwoReplicasAreAtTwoSites(t *testing.T) {
-	runTwoSites(t, func(s *site) {
+	runTwoSites(t, *fullMesh, func(s *site) {
 		const size = 200 << 10
 		ctx, _ := s.mustSession("first")
 		for range 10 {
