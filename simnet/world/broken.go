@@ -26,11 +26,12 @@ type Broken struct {
 
 // breakPeers breaks some peers, and leaves a healthy one for every class.
 func (d *plan) breakPeers(w *World, rng *rand.Rand) {
-	candidates := w.peers[min(3, len(w.peers)):] // the first three have all that any class asks for
+	healthy := min(3, len(w.peers)) // the first three have all that any class asks for
 	if d.plain {
-		candidates = w.peers[1:]
+		healthy = 1
 	}
-	for _, p := range candidates {
+	w.indispensable = w.peers[:healthy]
+	for _, p := range w.peers[healthy:] {
 		if rng.IntN(2) == 0 {
 			continue
 		}

@@ -3,6 +3,7 @@ package world
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -38,7 +39,7 @@ func (j *Job) killOwners(rng *rand.Rand) {
 		machine := rng.IntN(2) > 0
 		w.At(died, func() {
 			p := j.owner
-			if j.over || !p.up {
+			if j.over || !p.up || slices.Contains(w.indispensable, p) {
 				return
 			}
 			w.Crash(p, machine)

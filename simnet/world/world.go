@@ -111,6 +111,9 @@ type World struct {
 	// faulty is set by the first fault, and stays set.
 	faulty bool
 
+	// indispensable are the peers that stay healthy while others are broken. Without them tasks rightly fail.
+	indispensable []*Peer
+
 	// hides is true if some peer may deny having an object, so that values can be lost without a
 	// fault.
 	hides bool
