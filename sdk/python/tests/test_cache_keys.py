@@ -93,6 +93,10 @@ FOUND_AT_RUN_TIME = {
     ),
     "generic_base": ("class A(List[KIND]): ...", "args(lib.A().__orig_bases__[0])[0]"),
     "special_member": ("class A: __kinds__ = [KIND]", "lib.A().__kinds__[0]"),
+    "attrs_metadata": (
+        "import attrs\n@attrs.define\nclass A: x: str = attrs.field(metadata={'kind': KIND})",
+        "fields(lib.A).x.metadata['kind']",
+    ),
     "assigned_docstring": ("def doc(f): f.__doc__ = str(KIND); return f\n@doc\ndef f(): ...", "lib.f.__doc__"),
     "exception_of_asyncio": ("import asyncio\nerror = asyncio.CancelledError(KIND)", "lib.error.args[0]"),
 }
@@ -103,7 +107,7 @@ if sys.version_info >= (3, 13):
 
 
 def test_what_code_finds_in_types_and_special_members_counts(project):
-    script = "import sys\nfrom typing import get_args as args, get_type_hints as hints\n"
+    script = "import sys\nfrom attrs import fields\nfrom typing import get_args as args, get_type_hints as hints\n"
     for name, (_, expression) in FOUND_AT_RUN_TIME.items():
         call = f"cached(lambda: ran('{name}') or {expression.replace('lib.', name + '.')}).remote()"
         script += f"import {name}\nprint('{name}', raygo.get({call}))\n"
@@ -113,6 +117,72 @@ def test_what_code_finds_in_types_and_special_members_counts(project):
         for calls in (sorted(FOUND_AT_RUN_TIME), []):
             assert project.run(script) == calls
             assert project.out.splitlines() == [f"{name} {kind}" for name in FOUND_AT_RUN_TIME]
+
+
+def test_each_call_has_its_argument_s_class_as_it_is_then(project):
+    script = """
+    class Model:
+        __columns__ = [COLUMN]
+        def __init__(self, variable): self.variable = variable
+        def rate(self): return RATE * int(os.environ[self.variable])
+
+    use = cached(lambda model: ran("use") or model.rate() + model.__columns__[0])
+    for RATE in (1, 2, 1):
+        print(raygo.get(use.remote(Model("SCALE"))))
+    """
+    for column, scale, calls in ((0, 1, 2), (0, 1, 0), (0, 10, 2), (5, 10, 2)):
+        assert project.run(script.replace("COLUMN", str(column)), SCALE=str(scale)) == ["use"] * calls
+        assert project.out.split() == [str(rate * scale + column) for rate in (1, 2, 1)]
+
+
+def test_a_class_that_only_a_hint_names_is_not_followed(project):
+    module = """
+    import sqlite3
+    db = sqlite3.connect(":memory:")
+    class Store:
+        def save(self): db.commit()
+    def score(store: Store | None = None, other: "Store" = None): return 1
+    """
+    write(project.folder, {"lib.py": module})
+    script = "import lib\nraygo.get(cached(lambda: ran('use') or lib.score()).remote())"
+    assert [project.run(script) for _ in range(2)] == [["use"], []]
+
+
+def test_what_pydantic_validates_is_reused_until_it_changes(project):
+    module = """
+    import pydantic
+    class Model(pydantic.BaseModel):
+        rate: int = RATE
+        parts: list["Model"] = []
+    @pydantic.dataclasses.dataclass
+    class Settings:
+        rate: int = RATE
+    @pydantic.validate_call
+    def rate(model: Model): return model.rate
+    models = pydantic.TypeAdapter(list[Model])
+    """
+    script = """
+    import lib
+    uses = [
+        cached(lambda: ran("dataclass") or lib.Settings().rate),
+        cached(lambda: ran("function") or lib.rate({})),
+        cached(lambda: ran("adapter") or lib.models.validate_python([{}])[0].rate),
+    ]
+    print(*raygo.get([use.remote() for use in uses]))
+    """
+    for rate in ("2", "30"):
+        write(project.folder, {"lib.py": module.replace("RATE", rate)})
+        assert [project.run(script) for _ in range(2)] == [["adapter", "dataclass", "function"], []]
+        assert project.out.split() == [rate] * 3
+
+
+@pytest.mark.parametrize("member", ["__slots__", "__match_args__"])
+def test_the_order_of_a_class_s_fields_counts(project, member):
+    script = f"import lib\nprint(*raygo.get(cached(lambda: lib.Row().{member}).remote()))"
+    for names in ("ab", "ba"):
+        write(project.folder, {"lib.py": f"class Row: {member} = {tuple(names)}"})
+        project.run(script, PYTHONDONTWRITEBYTECODE="1")
+        assert project.out.split() == list(names)
 
 
 def test_the_order_of_a_module_s_class_counts(project):

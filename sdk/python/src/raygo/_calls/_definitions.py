@@ -57,8 +57,10 @@ class Reach(Walk):
         self._is_walking_again = False  # see `_unordered`
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
-        # The special members of classes that count only once some code has named them: see `_counts`.
-        self._special: list[tuple[type, str]] = []
+        # These count in full only if the user's code reads them: special members of classes, and functions' hints.
+        self._unread_members: list[tuple[type, str]] = []
+        self._unread_hints: list[types.FunctionType] = []
+        self.special_names: set[str] = set()  # in the user's code
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
@@ -76,7 +78,7 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-                self._named_members()
+                self._add_what_is_read()
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -85,13 +87,20 @@ class Reach(Walk):
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
                 self._global(scope, (name,))
 
-    def _named_members(self) -> None:
-        special, self._special = self._special, []
-        for cls, name in special:
-            if name in self.words or name in self.texts:
-                self._add(f"{cls.__qualname__}.{name}", functools.partial(self._setting, vars(cls)[name]))
+    def _add_what_is_read(self) -> None:
+        members, self._unread_members = self._unread_members, []
+        for cls, name in members:
+            if name in self.special_names:
+                member = functools.partial(self._setting, vars(cls)[name])
+                self._add(f"{cls.__module__}.{cls.__qualname__}.{name}", member)
             else:
-                self._special.append((cls, name))
+                self._unread_members.append((cls, name))
+        if self.words.isdisjoint(_hints.READERS) and self.special_names.isdisjoint(_hints.ATTRIBUTES):
+            return
+        while self._unread_hints:
+            function = self._unread_hints.pop()
+            hints = functools.partial(self._with_quoted, function.__globals__, _hints.of_function(function))
+            self._add(f"the hints of {function.__qualname__}", hints)
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
         """Make a part, and return the digest of its name."""
@@ -170,7 +179,11 @@ class Reach(Walk):
             self._import(statement, scope.get("__package__"))
         cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
         values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
-        values += [function.__name__, function.__doc__, self._with_quoted(scope, _hints.of_function(function))]
+        values += [function.__name__, function.__doc__]
+        self.special_names |= uses.special
+        if any(hints := _hints.of_function(function)):
+            self._unread_hints.append(function)
+            values.append(self._by_names.digest(self._setting(hints)))
         return function.__code__, list(vars(function)), list(map(self._setting, values))
 
     def _with_quoted(self, scope: Mapping[str, Any], hints: Any) -> Any:
@@ -279,10 +292,11 @@ class Reach(Walk):
     def _class(self, cls: type) -> Any:
         self._bases.append(cls)
         members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
-        self._special += [(cls, name) for name in sorted(vars(cls).keys() - members.keys()) if _is_content(cls, name)]
+        others = sorted(vars(cls).keys() - members.keys())
+        self._unread_members += [(cls, name) for name in others if _is_content(cls, name)]
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        order = [name for name in members if is_imported and not _is_special(name)]
+        order = [name for name in members if is_imported and not _own_code.is_special(name)]
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
         declared = self._setting([order, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
         return type(cls), cls.__bases__, sorted(members.items()), declared
@@ -373,32 +387,28 @@ def _counts(cls: type, name: str, value: Any) -> bool:
         return not str(value).startswith(f"{cls.__name__}(")  # not the one that a dataclass makes of its defaults
     if name == "__hash__" and hasattr(cls, "__attrs_attrs__"):  # its code has the hash of a string
         return False
-    if _is_special(name):
+    if _own_code.is_special(name):
         return kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
     return not (isinstance(cls, enum.EnumMeta) and name in cls.__members__)
-
-
-def _is_special(name: str) -> bool:
-    return name.startswith("_") and name.endswith("_")
 
 
 def _is_content(cls: type, name: str) -> bool:
     """Say whether a member that `_counts` leaves out may be the user's data, such as `__columns__ = ["a", "b"]`."""
     is_pythons = name in _BOOKKEEPING or name in ("__doc__", "__hash__") or type(vars(cls)[name]) in _SLOTS
-    return _is_special(name) and not is_pythons
+    return name == "__slots__" or (_own_code.is_special(name) and not is_pythons)
 
 
 def _fields(cls: Any) -> list[Any]:
     """List the fields of a class, which libraries keep under special names."""
     names = vars(cls)
-    declared: list[Any] = [names.get("_fields_")]
+    declared: list[Any] = [names.get("_fields_"), names.get("__match_args__")]
     if isinstance(cls, enum.EnumMeta):
         members: Any = cls.__members__
         declared += [(name, member.value) for name, member in members.items()]
     for field in names.get("__dataclass_fields__", {}).values():
         declared.append((field.name, field.default, field.default_factory, field.metadata))
     for field in names.get("__attrs_attrs__", ()):
-        declared.append((field.name, field.default, field.converter, field.validator))
+        declared.append((field.name, field.default, field.converter, field.validator, field.metadata, field.type))
     if decorators := names.get("__pydantic_decorators__"):
         tables = _own_code.fields_of(decorators).values()
         declared += [(name, each.info) for table in tables for name, each in table.items()]

@@ -17,6 +17,7 @@ import itertools
 import marshal
 import os
 import pickle
+import re
 import sys
 import types
 from collections.abc import Callable, Iterable, Set
@@ -31,6 +32,7 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXT = 1024  # characters of one that a walk lists
+_SHORT = 64  # characters or bytes
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
 _MANY = 128
@@ -41,6 +43,9 @@ SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog t
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
 # The classes of those packages that hold data, apart from exceptions.
 _DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.table.", "rich.text.", "rich.tree.")
+# These hold a schema of pydantic's, in which a class goes by its name and its address.
+_SCHEMA_CLASSES = ("pydantic_core._pydantic_core.Schema", "pydantic.type_adapter.")
+_ADDRESS = re.compile(r"(?<=\w):\d{7,}")
 
 
 class IncomparableError(Exception):
@@ -61,7 +66,7 @@ class Walk:
         # The names in the code that the walk has met, and the short texts in that code and outside of tables.
         self.words: set[str] = set()
         self.texts: set[str] = set()
-        self._tables = 0  # that the walk is inside of
+        self._tables = self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
         # The objects that have a digest, by id(). They are kept, so that no other gets that id.
@@ -113,6 +118,8 @@ class Walk:
             return self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
             return self._unordered(cls.__name__, value)
+        if cls is dict and self._schemas:
+            value = _without_addresses(value)
         if cls in (dict, types.MappingProxyType):
             return self._ordered("dict", [list(value), list(value.values())])
         if cls in (bytearray, memoryview, pickle.PickleBuffer):
@@ -167,25 +174,30 @@ class Walk:
         return b""
 
     def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
-        return _hash(kind.encode(), b"".join([self._of(part) for part in parts]))
+        """Short scalars stand for themselves, which saves most of the hashes."""
+        encoded: list[Any] = []
+        for part in parts:
+            cls = type(part)
+            if cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
+                encoded.append(self._text(part) if cls is str else part)
+            else:
+                encoded.append((self._of(part),))
+        return _hash(kind.encode(), marshal.dumps(encoded, _MARSHAL))
 
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in parts])))
 
     def _of_code(self, code: types.CodeType) -> bytes:
-        counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
-        names = code.co_names, code.co_varnames, code.co_freevars, code.co_cellvars
-        handlers = getattr(code, "co_exceptiontable", b"")
-        self.words.update(code.co_names)
-        self.texts.update(each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT)
-        steps, constants = _without_line(code) if "__firstlineno__" in code.co_names else (code.co_code, code.co_consts)
-        layout = marshal.dumps((steps, handlers, counts, names), _MARSHAL)
-        return self._ordered("code", [layout, constants])
+        digest, words, texts = _read_code(code)
+        self.words |= words
+        self.texts |= texts
+        return digest
 
     def _of_function(self, function: types.FunctionType) -> bytes:
         """A decorator's wrapper has the name of the function inside, and counts with what it has captured."""
         module = function.__globals__.get("__name__")
-        if module in ("os", "posixpath", "importlib"):  # Their names say what code reads, also under an alias.
+        # The names of these modules' functions say what code reads, also under an alias.
+        if module in ("os", "posixpath", "importlib", "inspect", "typing"):
             self.words.add(function.__name__)
         if module == function.__module__ and _reducers.has_name(function):
             return self._ordered("function", [f"{module}:{function.__qualname__}".encode()])
@@ -250,7 +262,12 @@ class Walk:
                 "global", [cls, getattr(value, "__module__", None), reduced, getattr(value, "__wrapped__", None)]
             )
         make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
-        return self._ordered("object", [cls, make, arguments, state, list(items or ()), list(pairs or ())])
+        is_schema = f"{module}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
+        self._schemas += is_schema
+        try:
+            return self._ordered("object", [cls, make, arguments, state, list(items or ()), list(pairs or ())])
+        finally:
+            self._schemas -= is_schema
 
     def _of_tensor(self, tensor: Any) -> bytes:
         """The pickle of a tensor has the address of its storage."""
@@ -278,6 +295,19 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     return digest.digest()
 
 
+@functools.lru_cache(4096)
+def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
+    """Return the digest of some code, its words and its texts. Each call with an instance of a class needs them."""
+    counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
+    names = code.co_names, code.co_varnames, code.co_freevars, code.co_cellvars
+    steps, constants = _without_line(code) if "__firstlineno__" in code.co_names else (code.co_code, code.co_consts)
+    layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
+    walk = Walk(lambda _ref: None)
+    digest = walk._ordered("code", [layout, constants])
+    texts = {each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT}
+    return digest, walk.words.union(code.co_names), walk.texts | texts
+
+
 def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:
     """Return the instructions and constants of a class's body, without the number of its line that Python 3.13 adds."""
     steps = [step for step in dis.get_instructions(body) if step.opname != "EXTENDED_ARG"]
@@ -285,6 +315,11 @@ def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:
     # The line may share its place among the constants with an equal number, so those are listed by their use.
     operations = [(step.opname, None if step.opcode in dis.hasconst else step.arg) for step in kept]
     return marshal.dumps(operations, _MARSHAL), tuple(step.argval for step in kept if step.opcode in dis.hasconst)
+
+
+def _without_addresses(schema: dict[Any, Any]) -> dict[Any, Any]:
+    refs = {key: schema[key] for key in ("ref", "schema_ref") if "type" in schema and type(schema.get(key)) is str}
+    return schema | {key: _ADDRESS.sub("", ref) for key, ref in refs.items()}
 
 
 def _among(items: Any, kinds: set[type], wanted: Set[type]) -> Any:

@@ -12,9 +12,9 @@ import sys
 import types
 import weakref
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
-from raygo._calls import _call, _fingerprint, _notices, _paths
+from raygo._calls import _call, _fingerprint, _hints, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
@@ -27,6 +27,7 @@ from raygo._protocol import _wire
 
 _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses its beginning
 _READS_VARIABLES = ("environ", "getenv", "expandvars")
+_READERS = {*_READS_VARIABLES, *_hints.READERS, "__subclasses__"}
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
 _IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
 _FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
@@ -50,7 +51,7 @@ class Memo:
         self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
         flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
         self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
-        self._known: dict[object, bytes] = {}
+        self._known: dict[object, _Known] = {}
         self._variables = tuple(_edits.given_variables(options.get("runtime_env") or {}))
         # This is None if the function cannot be compared.
         self._digest: bytes | None = None
@@ -72,8 +73,8 @@ class Memo:
         around["Python's version"] = sys.implementation.cache_tag
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
-        self._reads_variables = not walk.words.isdisjoint(_READS_VARIABLES)
-        self._evaluating = walk.evaluating
+        self._reads = _Reads.of(walk)
+        self._reads_by_text = bool(walk.evaluating) or not walk.words.isdisjoint(_READS_VARIABLES)
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
         if len(paths) > _MAX_PATHS:
             paths = list(filter(os.path.isfile, paths))
@@ -98,13 +99,10 @@ class Memo:
         if self._digest is None:
             return None
         refs = self._refs
-        reads_by_name = self._reads_variables or self._evaluating  # and an argument may have that name
-        if not kwargs and not reads_by_name and _values.SCALARS.issuperset(map(type, args)):
+        if not kwargs and not self._reads_by_text and _values.SCALARS.issuperset(map(type, args)):
             arguments = _fingerprint.of_scalars(args)
         else:
-            walk = _Arguments(session, self._known, self._variables)
-            walk.words.update(_READS_VARIABLES if self._reads_variables else ())
-            walk.evaluating.update(self._evaluating)
+            walk = _Arguments(session, self._known, self._variables, self._reads)
             keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
                 arguments = b"?" + _with_surroundings(walk, (args, keywords), self._variables)
@@ -128,24 +126,69 @@ class _Key(Reach):
         return self._ordered("named", [digest, name.encode(errors="backslashreplace")]) if name else digest
 
 
-class _Arguments(_Key):
-    """Follows an importable definition only in the first call that has it. Workers import it only once, too."""
+class _Reads(NamedTuple):
+    """How the code of one walk finds things by name. Another walk may have those names, or those things."""
 
-    def __init__(self, session: Session, known: dict[object, bytes], variables: tuple[str, ...]) -> None:
+    words: set[str]
+    special_names: set[str]
+    evaluating: dict[int, Mapping[str, Any]]
+
+    @classmethod
+    def of(cls, walk: Reach) -> _Reads:
+        return cls(walk.words & _READERS, walk.special_names, walk.evaluating)
+
+    def add_to(self, walk: Reach) -> None:
+        walk.words |= self.words
+        walk.special_names |= self.special_names
+        walk.evaluating |= self.evaluating
+
+
+class _Known(NamedTuple):
+    """A class or a function that the arguments of an earlier call have had."""
+
+    state: bytes
+    digest: bytes
+    reads: _Reads
+
+
+class _Arguments(_Key):
+    """Follows a definition only in the first call that has it, and again if workers would get another."""
+
+    def __init__(
+        self, session: Session, known: dict[object, _Known], variables: tuple[str, ...], reads: _Reads
+    ) -> None:
+        """`reads` is that of the function."""
         super().__init__(functools.partial(_content_of, session))
         self._known = known
         self._variables = variables
+        self._reads = reads
+        reads.add_to(self)
 
     def _of_compound(self, value: Any) -> bytes:
-        if not issubclass(type(value), (type, types.FunctionType)):
+        state = _state_of(value) if issubclass(type(value), (type, types.FunctionType)) else None
+        if state is None:
             return super()._of_compound(value)
-        if value not in self._known:
-            if not _reducers.has_name(value):
-                return super()._of_compound(value)
+        known = self._known.get(value)
+        if known is None or known.state != state:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
-            self._known[value] = _with_surroundings(_Key(self._content_of), value, self._variables)
-        return self._known[value]
+            walk = _Key(self._content_of)
+            self._reads.add_to(walk)
+            digest = _with_surroundings(walk, value, self._variables)
+            known = self._known[value] = _Known(state, digest, _Reads.of(walk))
+        known.reads.add_to(self)
+        return known.digest
+
+
+def _state_of(definition: Any) -> bytes | None:
+    """Return what changes if workers get another class or function, or None if it is to be followed in each call."""
+    if _reducers.has_name(definition):
+        return b""  # Workers import it only once.
+    if isinstance(definition, type):
+        with contextlib.suppress(Exception):  # The walk says what is wrong.
+            data, refs = _values.pickled(definition)
+            return None if refs else hashlib.sha256(data).digest()
+    return None
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
