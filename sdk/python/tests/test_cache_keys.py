@@ -97,6 +97,10 @@ FOUND_AT_RUN_TIME = {
         "import attrs\n@attrs.define\nclass A: x: str = attrs.field(metadata={'kind': KIND})",
         "fields(lib.A).x.metadata['kind']",
     ),
+    "pydantic_config": (
+        "import pydantic\n@pydantic.dataclasses.dataclass(config={'title': str(KIND)})\nclass A: ...",
+        "TypeAdapter(lib.A).json_schema()['title']",
+    ),
     "assigned_docstring": ("def doc(f): f.__doc__ = str(KIND); return f\n@doc\ndef f(): ...", "lib.f.__doc__"),
     "exception_of_asyncio": ("import asyncio\nerror = asyncio.CancelledError(KIND)", "lib.error.args[0]"),
 }
@@ -107,7 +111,8 @@ if sys.version_info >= (3, 13):
 
 
 def test_what_code_finds_in_types_and_special_members_counts(project):
-    script = "import sys\nfrom attrs import fields\nfrom typing import get_args as args, get_type_hints as hints\n"
+    script = "import sys\nfrom attrs import fields\nfrom pydantic import TypeAdapter\n"
+    script += "from typing import get_args as args, get_type_hints as hints\n"
     for name, (_, expression) in FOUND_AT_RUN_TIME.items():
         call = f"cached(lambda: ran('{name}') or {expression.replace('lib.', name + '.')}).remote()"
         script += f"import {name}\nprint('{name}', raygo.get({call}))\n"
@@ -135,11 +140,34 @@ def test_each_call_has_its_argument_s_class_as_it_is_then(project):
         assert project.out.split() == [str(rate * scale + column) for rate in (1, 2, 1)]
 
 
+def test_one_argument_may_read_what_another_has(project):
+    module = """
+    import dataclasses, os, typing
+    @dataclasses.dataclass
+    class Query: FIELD: int
+    def weather(query: Query): ...
+    class Settings: VARIABLE = "MODEL"
+    class Agent:
+        def run(self, tool, settings):
+            return *typing.get_type_hints(tool)["query"].__dataclass_fields__, os.environ[settings.VARIABLE]
+    """
+    script = """
+    import lib
+    ask = cached(lambda agent, tool, settings: agent.run(tool, settings))
+    print(*raygo.get(ask.remote(lib.Agent(), raygo.put(lib.weather), lib.Settings())))
+    """
+    for field, model in (("days", "small"), ("hours", "small"), ("hours", "big")):
+        write(project.folder, {"lib.py": module.replace("FIELD", field)})
+        project.run(script, MODEL=model)
+        assert project.out.split() == [field, model]
+
+
 def test_a_class_that_only_a_hint_names_is_not_followed(project):
     module = """
     import sqlite3
     db = sqlite3.connect(":memory:")
     class Store:
+        connection = db
         def save(self): db.commit()
     def score(store: Store | None = None, other: "Store" = None): return 1
     """

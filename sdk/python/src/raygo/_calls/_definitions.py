@@ -33,7 +33,7 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
-_SLOTS = (types.MemberDescriptorType, types.GetSetDescriptorType)
+_MAX_LITERAL = 10_000  # parts of a special member of a class. This also ends a cycle.
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
@@ -57,10 +57,7 @@ class Reach(Walk):
         self._is_walking_again = False  # see `_unordered`
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
-        # These count in full only if the user's code reads them: special members of classes, and functions' hints.
-        self._unread_members: list[tuple[type, str]] = []
-        self._unread_hints: list[types.FunctionType] = []
-        self.special_names: set[str] = set()  # in the user's code
+        self._hinted: _Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
@@ -78,7 +75,8 @@ class Reach(Walk):
                 self._add(f"the subclasses of {base.__qualname__}", functools.partial(type.__subclasses__, base))
             if not self._waiting:
                 self._globals_in_texts()
-                self._add_what_is_read()
+        if self._hinted:
+            self.parts["what type hints name"] = hashlib.sha256(self._hinted.whole(None)).digest()
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -86,21 +84,6 @@ class Reach(Walk):
         for scope in self.evaluating.values():
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
                 self._global(scope, (name,))
-
-    def _add_what_is_read(self) -> None:
-        members, self._unread_members = self._unread_members, []
-        for cls, name in members:
-            if name in self.special_names:
-                member = functools.partial(self._setting, vars(cls)[name])
-                self._add(f"{cls.__module__}.{cls.__qualname__}.{name}", member)
-            else:
-                self._unread_members.append((cls, name))
-        if self.words.isdisjoint(_hints.READERS) and self.special_names.isdisjoint(_hints.ATTRIBUTES):
-            return
-        while self._unread_hints:
-            function = self._unread_hints.pop()
-            hints = functools.partial(self._with_quoted, function.__globals__, _hints.of_function(function))
-            self._add(f"the hints of {function.__qualname__}", hints)
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
         """Make a part, and return the digest of its name."""
@@ -180,11 +163,15 @@ class Reach(Walk):
         cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
         values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
         values += [function.__name__, function.__doc__]
-        self.special_names |= uses.special
-        if any(hints := _hints.of_function(function)):
-            self._unread_hints.append(function)
-            values.append(self._by_names.digest(self._setting(hints)))
+        values.append(self._hints_of(function))
         return function.__code__, list(vars(function)), list(map(self._setting, values))
+
+    def _hints_of(self, function: types.FunctionType) -> bytes | None:
+        hints = self._setting(_hints.of_function(function))
+        if not hints or not any(hints):
+            return None
+        self._hinted = self._hinted or _Hinted(lambda _ref: b"ref")
+        return self._hinted.of_hints(function.__globals__, hints)
 
     def _with_quoted(self, scope: Mapping[str, Any], hints: Any) -> Any:
         """Return what counts of some type hints, and make parts of the globals that they name in quotes."""
@@ -292,19 +279,41 @@ class Reach(Walk):
     def _class(self, cls: type) -> Any:
         self._bases.append(cls)
         members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
-        others = sorted(vars(cls).keys() - members.keys())
-        self._unread_members += [(cls, name) for name in others if _is_content(cls, name)]
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        order = [name for name in members if is_imported and not _own_code.is_special(name)]
+        order = [name for name in members if is_imported and not _is_special(name)]
+        slots = vars(cls).get("__slots__") if is_imported else None
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
-        declared = self._setting([order, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
+        declared = self._setting([order, slots, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
         return type(cls), cls.__bases__, sorted(members.items()), declared
 
 
 class _WithoutSetup(Reach):
     def _setup(self, module: str) -> None:
         """The top levels of modules do not count."""
+
+
+class _Hinted(_WithoutSetup):
+    """A walk over what describes the types in a function's hints: fields, defaults and texts, but no code.
+
+    A hint does not run a class's methods, and those may reach what no task does, such as the driver's connection.
+    """
+
+    def of_hints(self, scope: Mapping[str, Any], hints: Any) -> bytes:
+        """Return the digest of a function's hints. The definitions in them count by name, until `whole`."""
+        return self.digest(self._with_quoted(scope, hints))
+
+    def _of_function(self, function: types.FunctionType) -> bytes:
+        return self._ordered("function", [function.__qualname__])
+
+    def _of_module(self, module: types.ModuleType) -> bytes:
+        return Walk._of_module(self, module)
+
+    def _of_instance(self, value: Any) -> bytes:
+        try:
+            return super()._of_instance(value)
+        except Exception:
+            return self._ordered("incomparable", [])
 
 
 class ScriptOnly(_WithoutSetup):
@@ -381,27 +390,37 @@ def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
 def _counts(cls: type, name: str, value: Any) -> bool:
     """Say whether a member of a class counts. Libraries add much under special names that differs between runs."""
     kind = type(value)
-    if name in _BOOKKEEPING or kind in _SLOTS:
+    if name in _BOOKKEEPING or kind in (types.MemberDescriptorType, types.GetSetDescriptorType):
         return False
     if name == "__doc__":
         return not str(value).startswith(f"{cls.__name__}(")  # not the one that a dataclass makes of its defaults
     if name == "__hash__" and hasattr(cls, "__attrs_attrs__"):  # its code has the hash of a string
         return False
-    if _own_code.is_special(name):
-        return kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
+    if _is_special(name):
+        is_data = _is_literal(value) and not name.startswith("__pydantic_")
+        return is_data or kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
     return not (isinstance(cls, enum.EnumMeta) and name in cls.__members__)
 
 
-def _is_content(cls: type, name: str) -> bool:
-    """Say whether a member that `_counts` leaves out may be the user's data, such as `__columns__ = ["a", "b"]`."""
-    is_pythons = name in _BOOKKEEPING or name in ("__doc__", "__hash__") or type(vars(cls)[name]) in _SLOTS
-    return name == "__slots__" or (_own_code.is_special(name) and not is_pythons)
+def _is_special(name: str) -> bool:
+    return name.startswith("_") and name.endswith("_")
+
+
+def _is_literal(value: Any) -> bool:
+    """Say whether a value has only what a class's author writes, as in `__columns__ = ["a", "b"]`."""
+    parts = [value]
+    for part in parts:
+        if type(part) in (dict, frozenset, list, set, tuple) and len(parts) < _MAX_LITERAL:
+            parts += [*part, *(part.values() if type(part) is dict else ())]
+        elif not (type(part) in _values.SCALARS or issubclass(type(part), (type, types.FunctionType))):
+            return False
+    return True
 
 
 def _fields(cls: Any) -> list[Any]:
     """List the fields of a class, which libraries keep under special names."""
     names = vars(cls)
-    declared: list[Any] = [names.get("_fields_"), names.get("__match_args__")]
+    declared: list[Any] = [names.get("__pydantic_config__")]
     if isinstance(cls, enum.EnumMeta):
         members: Any = cls.__members__
         declared += [(name, member.value) for name, member in members.items()]

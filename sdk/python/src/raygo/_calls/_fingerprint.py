@@ -196,8 +196,7 @@ class Walk:
     def _of_function(self, function: types.FunctionType) -> bytes:
         """A decorator's wrapper has the name of the function inside, and counts with what it has captured."""
         module = function.__globals__.get("__name__")
-        # The names of these modules' functions say what code reads, also under an alias.
-        if module in ("os", "posixpath", "importlib", "inspect", "typing"):
+        if module in ("os", "posixpath", "importlib"):  # Their names say what code reads, also under an alias.
             self.words.add(function.__name__)
         if module == function.__module__ and _reducers.has_name(function):
             return self._ordered("function", [f"{module}:{function.__qualname__}".encode()])

@@ -14,10 +14,6 @@ from typing import Any
 from raygo._calls import _own_code
 from raygo._objects import _annotations
 
-# With these functions and attributes, code reads the hints of a function.
-READERS = frozenset(("get_annotations", "get_type_hints", "getfullargspec", "signature"))
-ATTRIBUTES = frozenset(("__annotations__", "__type_params__"))
-
 _MODULES = ("typing", "typing_extensions", "types", "annotationlib", "collections.abc")
 # The attributes that say what a named type stands for, by its class.
 _MEANINGS = {

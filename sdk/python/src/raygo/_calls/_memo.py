@@ -14,7 +14,7 @@ import weakref
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls import _call, _fingerprint, _hints, _notices, _paths
+from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
@@ -27,7 +27,6 @@ from raygo._protocol import _wire
 
 _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses its beginning
 _READS_VARIABLES = ("environ", "getenv", "expandvars")
-_READERS = {*_READS_VARIABLES, *_hints.READERS, "__subclasses__"}
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
 _IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
 _FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
@@ -51,7 +50,7 @@ class Memo:
         self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
         flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
         self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
-        self._known: dict[object, _Known] = {}
+        self._known: _Known = {}
         self._variables = tuple(_edits.given_variables(options.get("runtime_env") or {}))
         # This is None if the function cannot be compared.
         self._digest: bytes | None = None
@@ -127,68 +126,71 @@ class _Key(Reach):
 
 
 class _Reads(NamedTuple):
-    """How the code of one walk finds things by name. Another walk may have those names, or those things."""
+    """What the code of one walk finds by a text, and the texts that it has. Another walk may have the other half."""
 
     words: set[str]
-    special_names: set[str]
+    texts: set[str]
     evaluating: dict[int, Mapping[str, Any]]
 
     @classmethod
     def of(cls, walk: Reach) -> _Reads:
-        return cls(walk.words & _READERS, walk.special_names, walk.evaluating)
+        texts = {text for text in walk.texts if "$" in text or "@" in text} | walk.texts.intersection(os.environ)
+        return cls(walk.words.intersection((*_READS_VARIABLES, "__subclasses__")), texts, walk.evaluating)
 
     def add_to(self, walk: Reach) -> None:
         walk.words |= self.words
-        walk.special_names |= self.special_names
+        walk.texts |= self.texts
         walk.evaluating |= self.evaluating
 
 
-class _Known(NamedTuple):
-    """A class or a function that the arguments of an earlier call have had."""
-
-    state: bytes
-    digest: bytes
-    reads: _Reads
+# The classes and functions of earlier calls' arguments, each with its `_Arguments._state_of`.
+_Known = dict[tuple[object, bytes], tuple[bytes, _Reads]]
 
 
 class _Arguments(_Key):
     """Follows a definition only in the first call that has it, and again if workers would get another."""
 
-    def __init__(
-        self, session: Session, known: dict[object, _Known], variables: tuple[str, ...], reads: _Reads
-    ) -> None:
+    def __init__(self, session: Session, known: _Known, variables: tuple[str, ...], reads: _Reads) -> None:
         """`reads` is that of the function."""
         super().__init__(functools.partial(_content_of, session))
         self._known = known
         self._variables = variables
         self._reads = reads
         reads.add_to(self)
+        # The call's classes share a pickler, so that what several of them lead to is pickled once.
+        self._pickled = hashlib.sha256()
+        self._pickler: _values.Pickler | None = None
+        self._pickles_tell_all = True
 
     def _of_compound(self, value: Any) -> bytes:
-        state = _state_of(value) if issubclass(type(value), (type, types.FunctionType)) else None
+        state = self._state_of(value) if issubclass(type(value), (type, types.FunctionType)) else None
         if state is None:
             return super()._of_compound(value)
-        known = self._known.get(value)
-        if known is None or known.state != state:
+        known = self._known.get((value, state))
+        if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
             walk = _Key(self._content_of)
             self._reads.add_to(walk)
-            digest = _with_surroundings(walk, value, self._variables)
-            known = self._known[value] = _Known(state, digest, _Reads.of(walk))
-        known.reads.add_to(self)
-        return known.digest
+            known = self._known[value, state] = _with_surroundings(walk, value, self._variables), _Reads.of(walk)
+        digest, reads = known
+        reads.add_to(self)
+        return digest
 
-
-def _state_of(definition: Any) -> bytes | None:
-    """Return what changes if workers get another class or function, or None if it is to be followed in each call."""
-    if _reducers.has_name(definition):
-        return b""  # Workers import it only once.
-    if isinstance(definition, type):
-        with contextlib.suppress(Exception):  # The walk says what is wrong.
-            data, refs = _values.pickled(definition)
-            return None if refs else hashlib.sha256(data).digest()
-    return None
+    def _state_of(self, definition: Any) -> bytes | None:
+        """Return what changes if workers get another definition, or None if it is to be followed in each call."""
+        if _reducers.has_name(definition):
+            return b""  # Workers import it only once.
+        if not isinstance(definition, type) or not self._pickles_tell_all:
+            return None
+        file: Any = types.SimpleNamespace(write=self._pickled.update)
+        self._pickler = self._pickler or _values.Pickler(file, 5)
+        try:
+            refs = _values.dump(self._pickler, definition)
+            self._pickles_tell_all = not refs
+        except Exception:  # The walk says what is wrong.
+            self._pickles_tell_all = False
+        return self._pickled.digest() if self._pickles_tell_all else None
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:

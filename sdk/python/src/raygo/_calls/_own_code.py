@@ -48,7 +48,6 @@ class Uses(NamedTuple):
     chains: list[tuple[str, ...]]
     assigned: set[str]  # globals
     imports: list[Import]
-    special: set[str]  # the names and texts that begin and end with an underscore
 
 
 def is_own(module: object, package: str = "") -> bool:
@@ -66,11 +65,6 @@ def is_own(module: object, package: str = "") -> bool:
 def is_attribute(name: str, value: Any) -> bool:
     """Say whether a member of a class is data, and neither a method nor Python's own."""
     return not (hasattr(type(value), "__get__") or name.endswith("__") or name == "_abc_impl")
-
-
-def is_special(name: str) -> bool:
-    """Say whether a name is like those under which Python and libraries keep their own data in a class."""
-    return name.startswith("_") and name.endswith("_")
 
 
 def contents(cell: CellType) -> Any:
@@ -123,8 +117,7 @@ def uses(code: CodeType) -> Uses:
             elif step.opname == "IMPORT_NAME":
                 level, names = steps[index - 2].argval, steps[index - 1].argval
                 imports.append(Import("." * level + step.argval, names or ()))
-    words = (word for each in with_inner(code) for word in (*each.co_names, *each.co_consts) if type(word) is str)
-    return Uses(sorted(chains), assigned, imports, set(filter(is_special, words)))
+    return Uses(sorted(chains), assigned, imports)
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
