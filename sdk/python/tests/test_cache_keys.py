@@ -101,6 +101,7 @@ FOUND_AT_RUN_TIME = {
         "import pydantic\n@pydantic.dataclasses.dataclass(config={'title': str(KIND)})\nclass A: ...",
         "TypeAdapter(lib.A).json_schema()['title']",
     ),
+    "special_object": ("import re\nclass A: __kind__ = re.compile(str(KIND))", "lib.A().__kind__.pattern"),
     "assigned_docstring": ("def doc(f): f.__doc__ = str(KIND); return f\n@doc\ndef f(): ...", "lib.f.__doc__"),
     "exception_of_asyncio": ("import asyncio\nerror = asyncio.CancelledError(KIND)", "lib.error.args[0]"),
 }
@@ -160,6 +161,26 @@ def test_one_argument_may_read_what_another_has(project):
         write(project.folder, {"lib.py": module.replace("FIELD", field)})
         project.run(script, MODEL=model)
         assert project.out.split() == [field, model]
+
+
+def test_the_files_that_an_argument_s_code_names_count(project):
+    script = """
+    import pyarrow
+    DATA = "data.txt"
+    def read(path): return pyarrow.memory_map(path).read().decode()
+    def by_global(): return read(DATA)
+    class ByAttribute:
+        PATH = "data.txt"
+        def __call__(self): return read(self.PATH)
+
+    use = cached(lambda load: ran("use") or load())
+    loaders = [by_global, lambda: read("data.txt"), ByAttribute(), raygo.put(ByAttribute())]
+    print(*raygo.get([use.remote(load) for load in loaders]))
+    """
+    for content in ("old", "newer"):
+        (project.folder / "data.txt").write_text(content)
+        assert [project.run(script) for _ in range(2)] == [["use"] * 4, []]
+        assert project.out.split() == [content] * 4
 
 
 def test_a_class_that_only_a_hint_names_is_not_followed(project):

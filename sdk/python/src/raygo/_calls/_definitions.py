@@ -33,6 +33,7 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
+_OF_VALUES = ("datetime", "decimal", "fractions", "numpy", "pathlib", "re", "uuid")  # packages
 _MAX_LITERAL = 10_000  # parts of a special member of a class. This also ends a cycle.
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
@@ -76,7 +77,8 @@ class Reach(Walk):
             if not self._waiting:
                 self._globals_in_texts()
         if self._hinted:
-            self.parts["what type hints name"] = hashlib.sha256(self._hinted.whole(None)).digest()
+            self._hinted.whole(None)
+            self.parts |= {f"the hinted {name}": part for name, part in self._hinted.parts.items()}
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
@@ -397,7 +399,7 @@ def _counts(cls: type, name: str, value: Any) -> bool:
     if name == "__hash__" and hasattr(cls, "__attrs_attrs__"):  # its code has the hash of a string
         return False
     if _is_special(name):
-        is_data = _is_literal(value) and not name.startswith("__pydantic_")
+        is_data = not name.startswith(("__pydantic_", "_member_map_", "_value2member_map_")) and _is_literal(value)
         return is_data or kind in _values.SCALARS or kind is types.FunctionType or kind in _own_code.WRAPPED
     return not (isinstance(cls, enum.EnumMeta) and name in cls.__members__)
 
@@ -412,9 +414,15 @@ def _is_literal(value: Any) -> bool:
     for part in parts:
         if type(part) in (dict, frozenset, list, set, tuple) and len(parts) < _MAX_LITERAL:
             parts += [*part, *(part.values() if type(part) is dict else ())]
-        elif not (type(part) in _values.SCALARS or issubclass(type(part), (type, types.FunctionType))):
+        elif not _is_simple(type(part)):
             return False
     return True
+
+
+def _is_simple(kind: type) -> bool:
+    if kind in _values.SCALARS or issubclass(kind, (type, types.FunctionType)):
+        return True
+    return str(kind.__module__).partition(".")[0] in _OF_VALUES or _own_code.is_own(kind.__module__)
 
 
 def _fields(cls: Any) -> list[Any]:

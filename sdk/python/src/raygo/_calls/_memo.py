@@ -11,7 +11,7 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
@@ -166,13 +166,22 @@ class _Arguments(_Key):
         state = self._state_of(value) if issubclass(type(value), (type, types.FunctionType)) else None
         if state is None:
             return super()._of_compound(value)
-        known = self._known.get((value, state))
+        return self._once((value, state), lambda _walk: value)
+
+    def _hints_of(self, function: types.FunctionType) -> bytes | None:
+        """A function of the script is followed in each call. Its hints, which may lead far, are as in the first."""
+        if "<" in function.__qualname__:  # It is often new in each call.
+            return super()._hints_of(function)
+        return self._once((function, b"hints"), lambda walk: walk._hints_of(function))
+
+    def _once(self, key: tuple[object, bytes], value: Callable[[Reach], Any]) -> bytes:
+        known = self._known.get(key)
         if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
             walk = _Key(self._content_of)
             self._reads.add_to(walk)
-            known = self._known[value, state] = _with_surroundings(walk, value, self._variables), _Reads.of(walk)
+            known = self._known[key] = _with_surroundings(walk, value(walk), self._variables), _Reads.of(walk)
         digest, reads = known
         reads.add_to(self)
         return digest
