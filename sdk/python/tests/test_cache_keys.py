@@ -163,24 +163,19 @@ def test_one_argument_may_read_what_another_has(project):
         assert project.out.split() == [field, model]
 
 
-def test_the_files_that_an_argument_s_code_names_count(project):
+def test_a_file_that_only_the_driver_writes_through_an_argument_s_method_does_not_count(project):
     script = """
-    import pyarrow
-    DATA = "data.txt"
-    def read(path): return pyarrow.memory_map(path).read().decode()
-    def by_global(): return read(DATA)
-    class ByAttribute:
-        PATH = "data.txt"
-        def __call__(self): return read(self.PATH)
+    @dataclasses.dataclass
+    class Trial:
+        rate: int
+        def record(self, score):
+            with open("results.jsonl", "a") as file:
+                print(score, file=file)
 
-    use = cached(lambda load: ran("use") or load())
-    loaders = [by_global, lambda: read("data.txt"), ByAttribute(), raygo.put(ByAttribute())]
-    print(*raygo.get([use.remote(load) for load in loaders]))
+    Trial(1).record(0)
+    Trial(1).record(raygo.get(cached(lambda trial: ran("train") or trial.rate).remote(Trial(1))))
     """
-    for content in ("old", "newer"):
-        (project.folder / "data.txt").write_text(content)
-        assert [project.run(script) for _ in range(2)] == [["use"] * 4, []]
-        assert project.out.split() == [content] * 4
+    assert [project.run(script) for _ in range(2)] == [["train"], []]
 
 
 def test_a_class_that_only_a_hint_names_is_not_followed(project):

@@ -33,7 +33,7 @@ _BOOKKEEPING = frozenset(
     "__module__ __qualname__ __firstlineno__ __static_attributes__ __slotnames__ __slots__ _abc_impl "
     "__annotate_func__ __annotations__ __annotations_cache__".split()
 )
-_OF_VALUES = ("datetime", "decimal", "fractions", "numpy", "pathlib", "re", "uuid")  # packages
+_OF_VALUES = ("collections", "datetime", "decimal", "fractions", "numpy", "pathlib", "re", "uuid")  # packages
 _MAX_LITERAL = 10_000  # parts of a special member of a class. This also ends a cycle.
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))

@@ -7,7 +7,6 @@ import os
 import re
 import sys
 from collections.abc import Callable
-from types import FunctionType
 from typing import Any
 
 from raygo._calls import _own_code
@@ -33,13 +32,8 @@ def is_likely(text: str) -> bool:
     return is_possible(text) and bool(_LIKELY.search(text))
 
 
-def named_in(
-    whole: Any, parts_of: Callable[[Any], Any] | None = None, definitions: dict[int, Any] | None = None
-) -> dict[str, bool]:
-    """Return the possible paths in a value, and say of each whether it is surely meant as one.
-
-    `definitions` gets the functions and classes that the search meets, and the classes of all objects, by id().
-    """
+def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> dict[str, bool]:
+    """Return the possible paths in a value, and say of each whether it is surely meant as one."""
     found: dict[str, bool] = {}
     queue, seen, words = [whole], set(), 0
     path_class = getattr(sys.modules.get("pathlib"), "PurePath", ())
@@ -55,9 +49,6 @@ def named_in(
             found[os.fspath(value)] = True
         elif kind not in _values.SCALARS and id(value) not in seen:
             seen.add(id(value))
-            if definitions is not None:
-                definition = value if kind is FunctionType or issubclass(kind, type) else kind
-                definitions[id(definition)] = definition
             queue += itertools.islice((parts_of or _parts)(value), _MAX_VALUES - len(queue))
     return found
 

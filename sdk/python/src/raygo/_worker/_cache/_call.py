@@ -18,7 +18,7 @@ from raygo._env import _edits, _search
 from raygo._objects import _cached, _class_names, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _settings, _setup
+from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
@@ -67,7 +67,6 @@ class Call:
             memo_class[_FUNCTION] = _Function(memo_class)
         self._function: _Function = _UNCACHED if memo_class is None else memo_class[_FUNCTION]
         self.use = _audit.Use()
-        self._settings: list[str] = []  # the paths in those of the function and of its arguments
         self._conditions = b""
         self._refusal = self._changed = ""
 
@@ -98,9 +97,7 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        definitions: dict[int, Any] = {}
-        named = _named_in([*args, *kwargs.values()], definitions) if is_cached else {}
-        self._settings = [*self._function.settings, *_settings.paths_in(definitions.values())]
+        named = _named_in([*args, *kwargs.values()]) if is_cached else {}
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
@@ -145,7 +142,7 @@ class Call:
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
         blocks += _imported_block(len(_audit.imported)) + _setup.describe()
         has_relative = use.has_relative
-        settings = [name for name in self._settings if os.path.normpath(os.path.join(folder, name)) not in markers]
+        settings = [name for name in function.settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
@@ -238,8 +235,8 @@ def _working_dir() -> str:
     return "/"
 
 
-def _named_in(values: list[Any], definitions: dict[int, Any] | None = None) -> dict[str, bool]:
-    return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values, definitions=definitions)
+def _named_in(values: list[Any]) -> dict[str, bool]:
+    return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values)
 
 
 def _parse(description: bytes) -> tuple[bytes, list[bytes]]:
