@@ -102,6 +102,7 @@ FOUND_AT_RUN_TIME = {
         "TypeAdapter(lib.A).json_schema()['title']",
     ),
     "special_object": ("import re\nclass A: __kind__ = re.compile(str(KIND))", "lib.A().__kind__.pattern"),
+    "special_hint": ("class A: __kinds__ = [List[KIND], range(3)]", "args(lib.A().__kinds__[0])[0]"),
     "assigned_docstring": ("def doc(f): f.__doc__ = str(KIND); return f\n@doc\ndef f(): ...", "lib.f.__doc__"),
     "exception_of_asyncio": ("import asyncio\nerror = asyncio.CancelledError(KIND)", "lib.error.args[0]"),
 }
@@ -176,6 +177,22 @@ def test_a_file_that_only_the_driver_writes_through_an_argument_s_method_does_no
     Trial(1).record(raygo.get(cached(lambda trial: ran("train") or trial.rate).remote(Trial(1))))
     """
     assert [project.run(script) for _ in range(2)] == [["train"], []]
+
+
+def test_functions_of_one_factory_count_with_their_own_hints(project):
+    script = """
+    class A: kind = KIND
+    class B: kind = 0
+    def tool(cls):
+        def run(query: cls): ...
+        return run
+
+    use = cached(lambda tool: ran("use") or tool.__annotations__["query"].kind)
+    print(*[raygo.get(use.remote(tool(cls))) for cls in (B, A, B)])
+    """
+    for kind, calls in ((1, 2), (1, 0), (2, 1)):
+        assert project.run(script.replace("KIND", str(kind))) == ["use"] * calls
+        assert project.out == f"0 {kind} 0\n"
 
 
 def test_a_class_that_only_a_hint_names_is_not_followed(project):

@@ -414,13 +414,13 @@ def _is_literal(value: Any) -> bool:
     for part in parts:
         if type(part) in (dict, frozenset, list, set, tuple) and len(parts) < _MAX_LITERAL:
             parts += [*part, *(part.values() if type(part) is dict else ())]
-        elif not _is_simple(type(part)):
+        elif not (_is_simple(type(part)) or _hints.is_hint(part)):
             return False
     return True
 
 
 def _is_simple(kind: type) -> bool:
-    if kind in _values.SCALARS or issubclass(kind, (type, types.FunctionType)):
+    if kind in _values.SCALARS or issubclass(kind, (type, types.FunctionType, range, complex)):
         return True
     return str(kind.__module__).partition(".")[0] in _OF_VALUES or _own_code.is_own(kind.__module__)
 

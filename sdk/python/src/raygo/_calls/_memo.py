@@ -14,7 +14,7 @@ import weakref
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls import _call, _fingerprint, _notices, _paths
+from raygo._calls import _call, _fingerprint, _hints, _notices, _paths
 from raygo._calls._definitions import Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
@@ -170,9 +170,15 @@ class _Arguments(_Key):
 
     def _hints_of(self, function: types.FunctionType) -> bytes | None:
         """A function of the script is followed in each call. Its hints, which may lead far, are as in the first."""
-        if "<" in function.__qualname__:  # It is often new in each call.
+        annotations, parameters = _hints.of_function(function)
+        if not annotations and not parameters:
+            return None
+        hints = function.__module__, *annotations.items(), parameters  # A factory makes a new function in each call.
+        try:
+            hash(hints)
+        except TypeError:
             return super()._hints_of(function)
-        return self._once((function, b"hints"), lambda walk: walk._hints_of(function))
+        return self._once((hints, ascii(hints).encode()), lambda walk: walk._hints_of(function))
 
     def _once(self, key: tuple[object, bytes], value: Callable[[Reach], Any]) -> bytes:
         known = self._known.get(key)
