@@ -189,10 +189,12 @@ def test_functions_of_one_factory_count_with_their_own_hints(project):
 
     use = cached(lambda tool: ran("use") or tool.__annotations__["query"].kind)
     print(*[raygo.get(use.remote(tool(cls))) for cls in (B, A, B)])
+    B.kind = 7
+    print(raygo.get(use.remote(tool(B))))
     """
-    for kind, calls in ((1, 2), (1, 0), (2, 1)):
+    for kind, calls in ((1, 3), (1, 0), (2, 1)):
         assert project.run(script.replace("KIND", str(kind))) == ["use"] * calls
-        assert project.out == f"0 {kind} 0\n"
+        assert project.out == f"0 {kind} 0\n7\n"
 
 
 def test_a_class_that_only_a_hint_names_is_not_followed(project):

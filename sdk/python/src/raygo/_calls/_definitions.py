@@ -58,7 +58,7 @@ class Reach(Walk):
         self._is_walking_again = False  # see `_unordered`
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
-        self._hinted: _Hinted | None = None  # follows the hints of functions
+        self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
 
     def whole(self, value: Any) -> bytes:
@@ -172,8 +172,11 @@ class Reach(Walk):
         hints = self._setting(_hints.of_function(function))
         if not hints or not any(hints):
             return None
-        self._hinted = self._hinted or _Hinted(lambda _ref: b"ref")
+        self._hinted = self._hinted or self._new_hinted()
         return self._hinted.of_hints(function.__globals__, hints)
+
+    def _new_hinted(self) -> Hinted:
+        return Hinted(lambda _ref: b"ref")
 
     def _with_quoted(self, scope: Mapping[str, Any], hints: Any) -> Any:
         """Return what counts of some type hints, and make parts of the globals that they name in quotes."""
@@ -295,7 +298,7 @@ class _WithoutSetup(Reach):
         """The top levels of modules do not count."""
 
 
-class _Hinted(_WithoutSetup):
+class Hinted(_WithoutSetup):
     """A walk over what describes the types in a function's hints: fields, defaults and texts, but no code.
 
     A hint does not run a class's methods, and those may reach what no task does, such as the driver's connection.

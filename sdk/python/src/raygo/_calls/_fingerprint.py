@@ -126,6 +126,8 @@ class Walk:
             view = value.raw() if cls is pickle.PickleBuffer else memoryview(value)
             layout = f"{cls.__name__} {view.format} {view.shape}".encode()
             return _hash(layout, view if view.c_contiguous else view.tobytes())
+        if cls is types.UnionType:
+            return self._ordered("union", value.__args__)
         if cls is types.FunctionType:
             return self._of_function(value)
         if cls is types.CodeType:

@@ -11,11 +11,11 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls import _call, _fingerprint, _hints, _notices, _paths
-from raygo._calls._definitions import Reach, shown
+from raygo._calls import _call, _fingerprint, _notices, _paths
+from raygo._calls._definitions import Hinted, Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._source import Code
 from raygo._env import _edits, _runtime_env
@@ -143,8 +143,8 @@ class _Reads(NamedTuple):
         walk.evaluating |= self.evaluating
 
 
-# The classes and functions of earlier calls' arguments, each with its `_Arguments._state_of`.
-_Known = dict[tuple[object, bytes], tuple[bytes, _Reads]]
+# The classes and functions of earlier calls' arguments, each with its state and the kind of its walk.
+_Known = dict[tuple[object, bytes, type], tuple[bytes, _Reads]]
 
 
 class _Arguments(_Key):
@@ -163,40 +163,36 @@ class _Arguments(_Key):
         self._pickles_tell_all = True
 
     def _of_compound(self, value: Any) -> bytes:
-        state = self._state_of(value) if issubclass(type(value), (type, types.FunctionType)) else None
+        is_definition = issubclass(type(value), (type, types.FunctionType))
+        return (is_definition and self.of_definition(value, _Key)) or super()._of_compound(value)
+
+    def _new_hinted(self) -> Hinted:
+        return _HintedArguments(self)
+
+    def of_definition(self, definition: Any, kind: type[Reach]) -> bytes | None:
+        """Return the digest that a kind of walk gives to a class or a function, or None if it is not remembered."""
+        state = self._state_of(definition)
         if state is None:
-            return super()._of_compound(value)
-        return self._once((value, state), lambda _walk: value)
-
-    def _hints_of(self, function: types.FunctionType) -> bytes | None:
-        """A function of the script is followed in each call. Its hints, which may lead far, are as in the first."""
-        annotations, parameters = _hints.of_function(function)
-        if not annotations and not parameters:
             return None
-        hints = function.__module__, *annotations.items(), parameters  # A factory makes a new function in each call.
-        try:
-            hash(hints)
-        except TypeError:
-            return super()._hints_of(function)
-        return self._once((hints, ascii(hints).encode()), lambda walk: walk._hints_of(function))
-
-    def _once(self, key: tuple[object, bytes], value: Callable[[Reach], Any]) -> bytes:
-        known = self._known.get(key)
+        known = self._known.get((definition, state, kind))
         if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
-            walk = _Key(self._content_of)
+            walk = kind(self._content_of)
             self._reads.add_to(walk)
-            known = self._known[key] = _with_surroundings(walk, value(walk), self._variables), _Reads.of(walk)
+            known = _with_surroundings(walk, definition, self._variables), _Reads.of(walk)
+            self._known[definition, state, kind] = known
         digest, reads = known
         reads.add_to(self)
         return digest
 
     def _state_of(self, definition: Any) -> bytes | None:
         """Return what changes if workers get another definition, or None if it is to be followed in each call."""
-        if _reducers.has_name(definition):
-            return b""  # Workers import it only once.
-        if not isinstance(definition, type) or not self._pickles_tell_all:
+        is_class = isinstance(definition, type)
+        is_imported = not is_of_script(definition) if is_class else _reducers.has_name(definition)
+        if is_imported:
+            return b""  # Workers do that only once.
+        if not is_class or not self._pickles_tell_all:
             return None
         file: Any = types.SimpleNamespace(write=self._pickled.update)
         self._pickler = self._pickler or _values.Pickler(file, 5)
@@ -206,6 +202,17 @@ class _Arguments(_Key):
         except Exception:  # The walk says what is wrong.
             self._pickles_tell_all = False
         return self._pickled.digest() if self._pickles_tell_all else None
+
+
+class _HintedArguments(Hinted):
+    """Follows the hints of the functions among a call's arguments."""
+
+    def __init__(self, arguments: _Arguments) -> None:
+        super().__init__(lambda _ref: b"ref")
+        self._arguments = arguments
+
+    def _of_class(self, cls: type) -> bytes:
+        return self._arguments.of_definition(cls, Hinted) or super()._of_class(cls)
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
