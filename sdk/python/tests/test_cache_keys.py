@@ -211,6 +211,23 @@ def test_a_class_that_only_a_hint_names_is_not_followed(project):
     assert [project.run(script) for _ in range(2)] == [["use"], []]
 
 
+def test_a_script_s_class_that_only_a_quoted_hint_names_is_not_pickled(project):
+    script = """
+    class Table:
+        def __reduce__(self): print("pickled"); return Table, ()
+
+    TABLE = Table()
+    class Model:
+        def look_up(self): return TABLE
+    def score(model: "Model" = None): return 1
+
+    print(raygo.get(cached(lambda score: ran("use") or score()).remote(score)))
+    """
+    for calls in (["use"], []):
+        assert project.run(script) == calls
+        assert project.out == "1\n"
+
+
 def test_what_pydantic_validates_is_reused_until_it_changes(project):
     module = """
     import pydantic
