@@ -228,6 +228,24 @@ def test_a_script_s_class_that_only_a_quoted_hint_names_is_not_pickled(project):
         assert project.out == "1\n"
 
 
+def test_a_quoted_hint_of_the_script_counts_if_code_reads_only_a_part_of_what_it_names(project):
+    script = """
+    import typing, lib
+    class Query: MAX = 9; limit = LIMIT
+    def of_script(query: "Query"): return Query.MAX
+    def of_module(query: "lib.Query"): return lib.MAX
+
+    use = cached(lambda tool: ran("use") or typing.get_type_hints(tool)["query"].limit)
+    print(raygo.get(use.remote(of_script)), raygo.get(use.remote(of_module)))
+    Query.limit = 7
+    print(raygo.get(use.remote(of_script)))
+    """
+    for limit, calls in ((1, 3), (1, 0), (2, 2)):
+        write(project.folder, {"lib.py": f"MAX = 9\nclass Query: limit = {limit}"})
+        assert project.run(script.replace("LIMIT", str(limit)), PYTHONDONTWRITEBYTECODE="1") == ["use"] * calls
+        assert project.out == f"{limit} {limit}\n7\n"
+
+
 def test_what_pydantic_validates_is_reused_until_it_changes(project):
     module = """
     import pydantic

@@ -179,14 +179,10 @@ class Reach(Walk):
         return Hinted(lambda _ref: b"ref")
 
     def _with_quoted(self, scope: Mapping[str, Any], hints: Any) -> Any:
-        """Return what counts of some type hints, and make parts of the globals that they name in quotes.
-
-        Of the script's globals a worker gets only those that code reads, and those count already.
-        """
+        """Return what counts of some type hints, and make parts of the globals that they name in quotes."""
         hints = self._setting(hints)
         for home, chain in _hints.quoted_globals(hints, scope):
-            if home.get("__name__") != "__main__":
-                self._global(home, chain)
+            self._global(home, chain)
         return hints
 
     def _setup(self, module: str) -> None:
@@ -292,7 +288,7 @@ class Reach(Walk):
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
-        scope = getattr(sys.modules.get(cls.__module__), "__dict__", {})
+        scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
         declared = self._setting([order, slots, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
         return type(cls), cls.__bases__, sorted(members.items()), declared
 

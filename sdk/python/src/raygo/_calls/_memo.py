@@ -169,9 +169,12 @@ class _Arguments(_Key):
     def _new_hinted(self) -> Hinted:
         return _HintedArguments(self)
 
-    def of_definition(self, definition: Any, kind: type[Reach]) -> bytes | None:
-        """Return the digest that a kind of walk gives to a class or a function, or None if it is not remembered."""
-        state = self._state_of(definition)
+    def of_definition(self, definition: Any, kind: type[Reach], is_sent: bool = True) -> bytes | None:
+        """Return the digest that a kind of walk gives to a class or a function, or None if it is not remembered.
+
+        Without `is_sent`, a worker gets it only if a class that was pickled already leads to it.
+        """
+        state = self._state_of(definition, is_sent)
         if state is None:
             return None
         known = self._known.get((definition, state, kind))
@@ -186,7 +189,7 @@ class _Arguments(_Key):
         reads.add_to(self)
         return digest
 
-    def _state_of(self, definition: Any) -> bytes | None:
+    def _state_of(self, definition: Any, is_sent: bool) -> bytes | None:
         """Return what changes if workers get another definition, or None if it is to be followed in each call."""
         is_class = isinstance(definition, type)
         is_imported = not is_of_script(definition) if is_class else _reducers.has_name(definition)
@@ -194,6 +197,8 @@ class _Arguments(_Key):
             return b""  # Workers do that only once.
         if not is_class or not self._pickles_tell_all:
             return None
+        if not is_sent:
+            return self._pickled.digest()
         file: Any = types.SimpleNamespace(write=self._pickled.update)
         self._pickler = self._pickler or _values.Pickler(file, 5)
         try:
@@ -213,6 +218,15 @@ class _HintedArguments(Hinted):
 
     def _of_class(self, cls: type) -> bytes:
         return self._arguments.of_definition(cls, Hinted) or super()._of_class(cls)
+
+    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
+        """A name in quotes does not send a class to the worker, and pickling it in each call could take long."""
+        name, value = chain[0], scope.get(chain[0])
+        if not isinstance(value, type) or len(chain) > 1:
+            super()._global(scope, chain)
+        elif self._is_first((id(scope), name)):
+            arguments = self._arguments  # It has all its words by the time that this part is hashed.
+            self._add(name, lambda: arguments.of_definition(value, Hinted, name in arguments.words) or value)
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
