@@ -218,8 +218,10 @@ def test_a_script_s_class_that_only_a_quoted_hint_names_is_not_pickled(project):
 
     TABLE = Table()
     class Model:
+        noise = raygo.put(os.urandom(8))
         def look_up(self): return TABLE
-    def score(model: "Model" = None): return 1
+    Models = list[Model]
+    def score(model: "Model" = None, others: "Models" = ()): return 1
 
     print(raygo.get(cached(lambda score: ran("use") or score()).remote(score)))
     """

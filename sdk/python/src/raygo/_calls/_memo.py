@@ -11,7 +11,7 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
@@ -169,27 +169,42 @@ class _Arguments(_Key):
     def _new_hinted(self) -> Hinted:
         return _HintedArguments(self)
 
-    def of_definition(self, definition: Any, kind: type[Reach], is_sent: bool = True) -> bytes | None:
-        """Return the digest that a kind of walk gives to a class or a function, or None if it is not remembered.
-
-        Without `is_sent`, a worker gets it only if a class that was pickled already leads to it.
-        """
-        state = self._state_of(definition, is_sent)
+    def of_definition(self, definition: Any, kind: type[Reach]) -> bytes | None:
+        """Return the digest that a kind of walk gives to a class or a function, or None if it is not remembered."""
+        state = self._state_of(definition)
         if state is None:
             return None
-        known = self._known.get((definition, state, kind))
+        return self._remembered((definition, state, kind), lambda: self._walked(kind(self._content_of), definition))
+
+    def of_unread(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> bytes | None:
+        """Like `of_definition`, for a global that a hint names in quotes. Return None if an argument reads it too.
+
+        Otherwise a worker gets it only inside one of the call's classes, so it needs no pickle of its own.
+        """
+        if chain[0] in self.words or not self._pickles_tell_all:
+            return None
+
+        def follow() -> tuple[bytes, _Reads]:
+            walk = Hinted(lambda _ref: b"ref")
+            return self._walked(walk, walk.of_hints(scope, ".".join(chain).encode()))
+
+        return self._remembered(((scope.get("__name__"), chain), self._pickled.digest(), Hinted), follow)
+
+    def _remembered(self, key: tuple[object, bytes, type], follow: Callable[[], tuple[bytes, _Reads]]) -> bytes:
+        known = self._known.get(key)
         if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
-            walk = kind(self._content_of)
-            self._reads.add_to(walk)
-            known = _with_surroundings(walk, definition, self._variables), _Reads.of(walk)
-            self._known[definition, state, kind] = known
+            known = self._known[key] = follow()
         digest, reads = known
         reads.add_to(self)
         return digest
 
-    def _state_of(self, definition: Any, is_sent: bool) -> bytes | None:
+    def _walked(self, walk: Reach, value: Any) -> tuple[bytes, _Reads]:
+        self._reads.add_to(walk)
+        return _with_surroundings(walk, value, self._variables), _Reads.of(walk)
+
+    def _state_of(self, definition: Any) -> bytes | None:
         """Return what changes if workers get another definition, or None if it is to be followed in each call."""
         is_class = isinstance(definition, type)
         is_imported = not is_of_script(definition) if is_class else _reducers.has_name(definition)
@@ -197,8 +212,6 @@ class _Arguments(_Key):
             return b""  # Workers do that only once.
         if not is_class or not self._pickles_tell_all:
             return None
-        if not is_sent:
-            return self._pickled.digest()
         file: Any = types.SimpleNamespace(write=self._pickled.update)
         self._pickler = self._pickler or _values.Pickler(file, 5)
         try:
@@ -220,13 +233,15 @@ class _HintedArguments(Hinted):
         return self._arguments.of_definition(cls, Hinted) or super()._of_class(cls)
 
     def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
-        """A name in quotes does not send a class to the worker, and pickling it in each call could take long."""
-        name, value = chain[0], scope.get(chain[0])
-        if not isinstance(value, type) or len(chain) > 1:
+        """This waits until all arguments are walked, since any function among them may read the global."""
+        if chain[0] in scope and self._is_first((id(scope), chain)):
+            self._add(f"the quoted {'.'.join(chain)}", lambda: self._quoted(scope, chain))
+
+    def _quoted(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> bytes | None:
+        digest = self._arguments.of_unread(scope, chain)
+        if digest is None:
             super()._global(scope, chain)
-        elif self._is_first((id(scope), name)):
-            arguments = self._arguments  # It has all its words by the time that this part is hashed.
-            self._add(name, lambda: arguments.of_definition(value, Hinted, name in arguments.words) or value)
+        return digest
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
