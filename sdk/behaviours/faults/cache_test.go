@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -101,6 +102,7 @@ func TestCachedResultsOutlastAllPeersAndAreComputedAgainWithoutTheirs(t *testing
 }
 
 func TestNoUserGetsTheCachedResultsOfAnother(t *testing.T) {
+	testmode.OnlyLinux(t, "isolation")
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "cluster.key")
 	if _, _, err := node.CreateCluster(key); err != nil {

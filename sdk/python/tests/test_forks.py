@@ -59,6 +59,7 @@ def test_the_results_that_a_caller_has_dropped_last_in_its_children(session):
     assert [child.join() or child.exitcode for child in children] == 6 * [0]
 
 
+@pytest.mark.linux("locks that a child keeps; elsewhere it gets a copy")
 def test_the_store_gets_its_room_back_when_the_child_ends(no_session):
     def pinned():
         command = ["raygo", f"--address={raygo._objects._session.current().address}", "list", "nodes", "--format=json"]

@@ -18,7 +18,10 @@ LACKING = {
 
 if os.path.isdir("/proc/covered"):  # by internal/rigs/likemac
     for module, names in LACKING.items():
+        scope = vars(importlib.import_module(module))
         for name in names.split():
-            vars(importlib.import_module(module)).pop(name, None)
+            scope.pop(name, None)
+        if "__all__" in scope:  # gevent copies each name in it.
+            scope["__all__"] = [name for name in scope["__all__"] if name in scope]
     if hasattr(os, "process_cpu_count"):  # Python defines it so where there is no affinity.
         os.process_cpu_count = os.cpu_count
