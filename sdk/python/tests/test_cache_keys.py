@@ -230,11 +230,14 @@ def test_a_script_s_class_that_only_a_quoted_hint_names_is_not_pickled(project):
         assert project.out == "1\n"
 
 
-def test_a_quoted_hint_of_the_script_counts_if_code_reads_only_a_part_of_what_it_names(project):
+def test_a_quoted_hint_of_the_script_counts_if_a_part_that_code_reads_brings_its_class_along(project):
     script = """
     import typing, lib
-    class Query: MAX = 9; limit = LIMIT
-    def of_script(query: "Query"): return Query.MAX
+    class Query: limit = LIMIT
+    class Settings:
+        MAX = 9
+        def default(self): return Query()
+    def of_script(query: "Query"): return Settings.MAX
     def of_module(query: "lib.Query"): return lib.MAX
 
     use = cached(lambda tool: ran("use") or typing.get_type_hints(tool)["query"].limit)
@@ -243,7 +246,7 @@ def test_a_quoted_hint_of_the_script_counts_if_code_reads_only_a_part_of_what_it
     print(raygo.get(use.remote(of_script)))
     """
     for limit, calls in ((1, 3), (1, 0), (2, 2)):
-        write(project.folder, {"lib.py": f"MAX = 9\nclass Query: limit = {limit}"})
+        write(project.folder, {"lib.py": f"MAX = 9\nQuery = type('Made', (), dict(limit={limit}))"})
         assert project.run(script.replace("LIMIT", str(limit)), PYTHONDONTWRITEBYTECODE="1") == ["use"] * calls
         assert project.out == f"{limit} {limit}\n7\n"
 

@@ -11,12 +11,13 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import Hinted, Reach, shown
 from raygo._calls._fingerprint import IncomparableError
+from raygo._calls._sent import Sent
 from raygo._calls._source import Code
 from raygo._env import _edits, _runtime_env
 from raygo._objects import _class_names, _reducers, _repeatable, _store, _values
@@ -157,10 +158,7 @@ class _Arguments(_Key):
         self._variables = variables
         self._reads = reads
         reads.add_to(self)
-        # The call's classes share a pickler, so that what several of them lead to is pickled once.
-        self._pickled = hashlib.sha256()
-        self._pickler: _values.Pickler | None = None
-        self._pickles_tell_all = True
+        self.sent = Sent()
 
     def _of_compound(self, value: Any) -> bytes:
         is_definition = issubclass(type(value), (type, types.FunctionType))
@@ -174,52 +172,22 @@ class _Arguments(_Key):
         state = self._state_of(definition)
         if state is None:
             return None
-        return self._remembered((definition, state, kind), lambda: self._walked(kind(self._content_of), definition))
-
-    def of_unread(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> bytes | None:
-        """Like `of_definition`, for a global that a hint names in quotes. Return None if an argument reads it too.
-
-        Otherwise a worker gets it only inside one of the call's classes, so it needs no pickle of its own.
-        """
-        if chain[0] in self.words or not self._pickles_tell_all:
-            return None
-
-        def follow() -> tuple[bytes, _Reads]:
-            walk = Hinted(lambda _ref: b"ref")
-            return self._walked(walk, walk.of_hints(scope, ".".join(chain).encode()))
-
-        return self._remembered(((scope.get("__name__"), chain), self._pickled.digest(), Hinted), follow)
-
-    def _remembered(self, key: tuple[object, bytes, type], follow: Callable[[], tuple[bytes, _Reads]]) -> bytes:
-        known = self._known.get(key)
+        known = self._known.get((definition, state, kind))
         if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
-            known = self._known[key] = follow()
+            walk = kind(self._content_of)
+            self._reads.add_to(walk)
+            known = _with_surroundings(walk, definition, self._variables), _Reads.of(walk)
+            self._known[definition, state, kind] = known
         digest, reads = known
         reads.add_to(self)
         return digest
 
-    def _walked(self, walk: Reach, value: Any) -> tuple[bytes, _Reads]:
-        self._reads.add_to(walk)
-        return _with_surroundings(walk, value, self._variables), _Reads.of(walk)
-
     def _state_of(self, definition: Any) -> bytes | None:
         """Return what changes if workers get another definition, or None if it is to be followed in each call."""
-        is_class = isinstance(definition, type)
-        is_imported = not is_of_script(definition) if is_class else _reducers.has_name(definition)
-        if is_imported:
-            return b""  # Workers do that only once.
-        if not is_class or not self._pickles_tell_all:
-            return None
-        file: Any = types.SimpleNamespace(write=self._pickled.update)
-        self._pickler = self._pickler or _values.Pickler(file, 5)
-        try:
-            refs = _values.dump(self._pickler, definition)
-            self._pickles_tell_all = not refs
-        except Exception:  # The walk says what is wrong.
-            self._pickles_tell_all = False
-        return self._pickled.digest() if self._pickles_tell_all else None
+        is_imported = not is_of_script(definition) if isinstance(definition, type) else _reducers.has_name(definition)
+        return b"" if is_imported else self.sent.add(definition)  # Workers import it only once.
 
 
 class _HintedArguments(Hinted):
@@ -228,20 +196,17 @@ class _HintedArguments(Hinted):
     def __init__(self, arguments: _Arguments) -> None:
         super().__init__(lambda _ref: b"ref")
         self._arguments = arguments
+        self._has_all_arguments = False
+
+    def whole(self, value: Any) -> bytes:
+        """This follows the names in quotes, after all arguments have been walked."""
+        self._has_all_arguments = True
+        return super().whole(value)
 
     def _of_class(self, cls: type) -> bytes:
+        if self._has_all_arguments and cls.__module__ == "__main__" and not self._arguments.sent.has(cls):
+            return self._ordered("not sent", [])  # A name in quotes sends no class, so the call cannot read it.
         return self._arguments.of_definition(cls, Hinted) or super()._of_class(cls)
-
-    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
-        """This waits until all arguments are walked, since any function among them may read the global."""
-        if chain[0] in scope and self._is_first((id(scope), chain)):
-            self._add(f"the quoted {'.'.join(chain)}", lambda: self._quoted(scope, chain))
-
-    def _quoted(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> bytes | None:
-        digest = self._arguments.of_unread(scope, chain)
-        if digest is None:
-            super()._global(scope, chain)
-        return digest
 
 
 def _with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
