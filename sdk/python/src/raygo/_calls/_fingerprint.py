@@ -8,6 +8,7 @@ Importable functions, classes and modules count by name here. `_definitions` fol
 
 from __future__ import annotations
 
+import copyreg
 import dis
 import functools
 import gc
@@ -29,6 +30,7 @@ from raygo._objects._refs import ObjectRef
 
 _FLAT = _values.SCALARS | {complex}
 _MARSHAL = 2  # the last version of the format that does not note which objects are shared
+_NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says nothing about pickling
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXT = 1024  # characters of one that a walk lists
@@ -262,8 +264,15 @@ class Walk:
             return self._ordered(
                 "global", [cls, getattr(value, "__module__", None), reduced, getattr(value, "__wrapped__", None)]
             )
-        make, arguments, state, items, pairs = (*reduced, None, None, None)[:5]
-        is_schema = f"{module}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
+        return self._of_reduced(cls, *reduced[:5])
+
+    def _of_reduced(
+        self, cls: type, make: Any, arguments: Any, state: Any = None, items: Any = None, pairs: Any = None
+    ) -> bytes:
+        is_schema = f"{cls.__module__}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
+        has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
+        if has_only_fields and len(state) <= _MANY and not is_schema and not self._schemas:
+            return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
         self._schemas += is_schema
         try:
             return self._ordered("object", [cls, make, arguments, state, list(items or ()), list(pairs or ())])

@@ -11,10 +11,10 @@ import re
 import sys
 import types
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Hashable, Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls import _call, _fingerprint, _notices, _paths
+from raygo._calls import _call, _fingerprint, _notices, _own_code, _paths
 from raygo._calls._definitions import Hinted, Reach, shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._sent import Sent
@@ -144,12 +144,15 @@ class _Reads(NamedTuple):
         walk.evaluating |= self.evaluating
 
 
-# The classes and functions of earlier calls' arguments, each with its state and the kind of its walk.
-_Known = dict[tuple[object, bytes, type], tuple[bytes, _Reads]]
+# The walks over what earlier calls' arguments have led to: see `_Arguments._remembered`.
+_Known = dict[tuple[Hashable, type, bool], tuple[bytes, _Reads]]
 
 
 class _Arguments(_Key):
-    """Follows a definition only in the first call that has it, and again if workers would get another."""
+    """Follows a definition only in the first call that has it, and again if workers would get another.
+
+    Workers import a module only once, so all that is reached through one is followed only once.
+    """
 
     def __init__(self, session: Session, known: _Known, variables: tuple[str, ...], reads: _Reads) -> None:
         """`reads` is that of the function."""
@@ -161,8 +164,36 @@ class _Arguments(_Key):
         self.sent = Sent()
 
     def _of_compound(self, value: Any) -> bytes:
-        is_definition = issubclass(type(value), (type, types.FunctionType))
+        is_definition = issubclass(type(value), (type, types.FunctionType, _reducers.CACHED))
         return (is_definition and self.of_definition(value, _Key)) or super()._of_compound(value)
+
+    def _of_module(self, module: types.ModuleType) -> bytes:
+        if not self._is_own_import(module):
+            return super()._of_module(module)
+        return self._remembered(module, _Key, lambda _walk: module)
+
+    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
+        holder = scope.get(chain[0])
+        is_imported_class = issubclass(type(holder), type) and _reducers.has_name(holder)
+        if self._is_own_import(holder) or (is_imported_class and len(chain) > 1):
+            self._add_once((holder, scope.get("__name__"), chain), lambda walk: walk._global(scope, chain))
+        else:
+            super()._global(scope, chain)
+
+    def _import(self, statement: _own_code.Import, package: str | None) -> None:
+        self._add_once((statement, package), lambda walk: walk._import(statement, package))
+
+    def _setup(self, module: str) -> None:
+        if module != "__main__":
+            self._add_once(module, lambda walk: walk._setup(module))
+
+    def _is_own_import(self, value: Any) -> bool:
+        return type(value) is types.ModuleType and self._is_followed_module(value) and _reducers.is_imported(value)
+
+    def _add_once(self, key: Hashable, follow: Callable[[Reach], None]) -> None:
+        """Make one part of all the parts that `follow` adds to a walk."""
+        if self._is_first(key):
+            self._add("an import", lambda: self._remembered(key, _Key, follow))
 
     def _new_hinted(self) -> Hinted:
         return _HintedArguments(self)
@@ -172,14 +203,21 @@ class _Arguments(_Key):
         state = self._state_of(definition)
         if state is None:
             return None
-        known = self._known.get((definition, state, kind))
+        return self._remembered((definition, state), kind, lambda _walk: definition)
+
+    def _remembered(self, key: Hashable, kind: type[Reach], begin: Callable[[Reach], Any]) -> bytes:
+        """Return the digest of a walk of its own. `begin` gets that walk, and returns the value that it goes over."""
+        lists_subclasses = "__subclasses__" in self.words
+        known = self._known.get((key, kind, lists_subclasses))
         if known is None:
             if len(self._known) >= _MAX_KNOWN:
                 self._known.clear()
             walk = kind(self._content_of)
             self._reads.add_to(walk)
-            known = _with_surroundings(walk, definition, self._variables), _Reads.of(walk)
-            self._known[definition, state, kind] = known
+            if lists_subclasses:
+                walk.words.add("__subclasses__")
+            known = _with_surroundings(walk, begin(walk), self._variables), _Reads.of(walk)
+            self._known[key, kind, lists_subclasses] = known
         digest, reads = known
         reads.add_to(self)
         return digest
@@ -187,7 +225,7 @@ class _Arguments(_Key):
     def _state_of(self, definition: Any) -> bytes | None:
         """Return what changes if workers get another definition, or None if it is to be followed in each call."""
         is_imported = not is_of_script(definition) if isinstance(definition, type) else _reducers.has_name(definition)
-        return b"" if is_imported else self.sent.add(definition)  # Workers import it only once.
+        return b"" if is_imported else self.sent.add(definition)
 
 
 class _HintedArguments(Hinted):

@@ -17,6 +17,7 @@ class Sent:
         self._unpickled: list[Any] = []
         self._states: dict[int, bytes] = {}  # by a class's id()
         self._pickles_tell_all = True
+        self._has_failed = False
 
     def add(self, definition: Any) -> bytes | None:
         """Return what changes if workers get another class. For a function, or if that is unknown, return None."""
@@ -29,11 +30,11 @@ class Sent:
         return self._states.setdefault(id(definition), digest) if self._pickles_tell_all else None
 
     def has(self, cls: type) -> bool:
-        """Say whether the definitions that were added so far bring a class along."""
+        """Say whether the definitions that were added so far may bring a class along."""
         if self._unpickled and not self._has_pickled(cls):
             self._dump(self._unpickled)
             self._unpickled = []
-        return self._has_pickled(cls)
+        return self._has_failed or self._has_pickled(cls)
 
     def _has_pickled(self, cls: type) -> bool:
         return self._pickler is not None and id(cls) in self._pickler.classes
@@ -44,7 +45,7 @@ class Sent:
             refs = _values.dump(self._pickler, value)
             self._pickles_tell_all &= not refs
         except Exception:  # The walk, or the call's own pickle, says what is wrong.
-            self._pickles_tell_all = False
+            self._pickles_tell_all, self._has_failed = False, True
         return self._pickler
 
 

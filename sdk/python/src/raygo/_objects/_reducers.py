@@ -10,7 +10,7 @@ import pickle
 import sys
 import weakref
 from collections.abc import Callable
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any, cast
 
 import cloudpickle
@@ -109,8 +109,17 @@ def has_name(function: Any) -> bool:
     found: object = sys.modules.get(module)
     for part in getattr(function, "__qualname__", getattr(function, "__name__", "")).split("."):
         found = getattr(found, part, None)
-    by_value = any(f"{module}.".startswith(f"{name}.") for name in cloudpickle.list_registry_pickle_by_value())
-    return found is function and module != "__main__" and not by_value
+    return found is function and not _travels_by_value(module)
+
+
+def is_imported(module: ModuleType) -> bool:
+    """Say whether another process imports a module, and gets no copy of its globals."""
+    return sys.modules.get(module.__name__) is module and not _travels_by_value(module.__name__)
+
+
+def _travels_by_value(module: str) -> bool:
+    registered = cloudpickle.list_registry_pickle_by_value()
+    return module == "__main__" or any(f"{module}.".startswith(f"{name}.") for name in registered)
 
 
 def names_in(code: CodeType) -> set[str]:
