@@ -64,6 +64,14 @@ func (s *service) retains(id raygo.ObjectID) bool {
 	})
 }
 
+// isAwaitedApart reports whether a caller that is cut off from the owner waits for an object. The owner may not have
+// heard of its call.
+func (s *service) isAwaitedApart(id raygo.ObjectID) bool {
+	return s != nil && slices.ContainsFunc(s.w.Calls, func(c *Call) bool {
+		return c.by.attached() && c.by.open[id] != nil && c.by.p != s.j.owner && !s.w.linked(c.by.p, s.j.owner)
+	})
+}
+
 // checkGroups checks law 15 at the owner, and that no bundle moves while only links break.
 func (s *service) checkGroups() {
 	if s == nil || !s.j.owner.up {

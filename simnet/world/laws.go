@@ -283,5 +283,5 @@ func (l *laws) unneeded(p *Peer, j *Job, id raygo.ObjectID) bool {
 		return false
 	}
 	_, needed := j.owner.core.Object(id)
-	return !needed && !l.w.service.retains(id)
+	return !needed && !l.w.service.retains(id) && !l.w.service.isAwaitedApart(id)
 }
