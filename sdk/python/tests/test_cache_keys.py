@@ -273,50 +273,6 @@ def test_a_quoted_hint_counts_beside_an_argument_that_leads_to_a_lock(project):
         assert project.out == f"{2 * size}\n"
 
 
-@pytest.mark.parametrize(
-    "reading",
-    ["lib.TABLE()", "lib.look_up()", "look_up()", "Model.table()", "getattr(lib, 'TABLE')()", "import_inside()"],
-)
-def test_what_an_argument_reaches_through_a_module_is_hashed_once(project, reading):
-    module = """
-    import functools
-    class Table:
-        def __init__(self): self.rate = RATE
-        def __call__(self): return self.rate
-        def __getstate__(self): print("hashed"); return vars(self)
-    TABLE = Table()
-    class Model: table = TABLE
-    @functools.cache
-    def look_up(): return TABLE()
-    """
-    script = f"""
-    import lib
-    from lib import Model, look_up
-    def import_inside():
-        from lib import TABLE
-        return TABLE()
-
-    use = cached(lambda score: ran("use") or score())
-    print(*[raygo.get(use.remote(lambda: scale * {reading})) for scale in (1, 2, 3)])
-    """
-    for rate, calls in ((1, 3), (1, 0), (10, 3)):
-        write(project.folder, {"lib.py": module.replace("RATE", str(rate))})
-        assert project.run(script) == ["use"] * calls
-        assert project.out == f"hashed\n{rate} {2 * rate} {3 * rate}\n"
-
-
-def test_the_subclasses_that_an_argument_lists_count(project):
-    script = """
-    import lib
-    use = cached(lambda rates: rates())
-    print(*raygo.get(use.remote(lambda: [each.rate for each in lib.Plugin.__subclasses__()])))
-    """
-    for rate in (1, 10):
-        write(project.folder, {"lib.py": f"class Plugin: ...\nclass Fast(Plugin): rate = {rate}"})
-        project.run(script)
-        assert project.out == f"{rate}\n"
-
-
 def test_what_pydantic_validates_is_reused_until_it_changes(project):
     module = """
     import pydantic

@@ -129,6 +129,10 @@ class Reach(Walk):
         """Return what counts of a variable's value."""
         return value
 
+    def _variable(self, value: Any) -> Any:
+        """The same for the value of a global, a class's member or a closure's cell, which outlives the walk."""
+        return self._setting(value)
+
     def _of_function(self, function: types.FunctionType) -> bytes:
         if function is not self._root and not self._is_followed(function.__globals__.get("__name__")):
             return super()._of_function(function)
@@ -162,7 +166,7 @@ class Reach(Walk):
                 self._global(scope, chain)
         for statement in uses.imports:
             self._import(statement, scope.get("__package__"))
-        cells = [_own_code.contents(cell) for cell in function.__closure__ or ()]
+        cells = [self._variable(_own_code.contents(cell)) for cell in function.__closure__ or ()]
         values = [function.__defaults__, function.__kwdefaults__, *cells, *vars(function).values()]
         values += [function.__name__, function.__doc__]
         values.append(self._hints_of(function))
@@ -238,7 +242,7 @@ class Reach(Walk):
             name = f"{value.__name__ if type(value) is types.ModuleType else name}.{attribute}"
             value = inner
         if self._is_first((id(scope), chain, name)):
-            self._add(name, lambda: self._with_quoted(home, value) if _hints.is_hint(value) else self._setting(value))
+            self._add(name, lambda: self._with_quoted(home, value) if _hints.is_hint(value) else self._variable(value))
 
     def _attribute(self, holder: Any, name: str) -> Any:
         """Return an attribute that is read without running any code, or else ABSENT."""
@@ -283,7 +287,7 @@ class Reach(Walk):
 
     def _class(self, cls: type) -> Any:
         self._bases.append(cls)
-        members = {name: self._setting(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
+        members = {name: self._variable(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
         order = [name for name in members if is_imported and not _is_special(name)]

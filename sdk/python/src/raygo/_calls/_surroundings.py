@@ -1,0 +1,75 @@
+"""Finds what the code of a cached call reads from its process, such as environment variables."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import re
+import sys
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from raygo._calls._definitions import Reach
+from raygo._calls._fingerprint import IncomparableError
+from raygo._env import _edits
+from raygo._objects._cached import UNSTEADY_VARIABLES
+
+READS_VARIABLES = ("environ", "getenv", "expandvars")
+LISTS_SUBCLASSES = "__subclasses__"
+_VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
+
+
+class Reads(NamedTuple):
+    """What the code of one walk finds by a text, and the texts that it has. Another walk may have the other half."""
+
+    words: set[str]
+    texts: set[str]
+    evaluating: dict[int, Mapping[str, Any]]
+
+    @classmethod
+    def of(cls, walk: Reach) -> Reads:
+        texts = {text for text in walk.texts if "$" in text or "@" in text} | walk.texts.intersection(os.environ)
+        return cls(walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES)), texts, walk.evaluating)
+
+    def add_to(self, walk: Reach) -> None:
+        walk.words |= self.words
+        walk.texts |= self.texts
+        walk.evaluating |= self.evaluating
+
+
+def with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
+    whole = walk.whole(value)
+    around = surroundings(walk, variables)
+    return hashlib.sha256(whole + walk.digest(around) if around else whole).digest()
+
+
+def surroundings(walk: Reach, variables: tuple[str, ...]) -> dict[str, Any]:
+    """Return what the code of a walk may read from its process. Workers inherit that, and have `variables` too."""
+    found: dict[str, Any] = {}
+    if variables and _edits.names_any(walk.modules.values(), variables):  # Such results depend on all modules.
+        found["whether its modules name env_vars"] = True
+    if not walk.words.isdisjoint(READS_VARIABLES):
+        spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
+        names = sorted(spelled.intersection(os.environ))
+        found |= {f"${name}": os.environ[name] for name in names if not name.startswith(UNSTEADY_VARIABLES)}
+    if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
+        found["the command line"] = sys.argv[1:]
+    if not walk.words.isdisjoint(("getcwd", "cwd")):
+        found["the working directory"] = os.getcwd()
+    return found | _edited_modules(walk.modules)
+
+
+def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
+    """Hash the modules that are newer than this program. It may have imported one version, and its workers another.
+
+    Raises IncomparableError for one that is newer than the job, since its workers may differ among themselves.
+    """
+    if complaint := _edits.complaint(files.values()):
+        raise IncomparableError(complaint)
+    found = {}
+    for name, file in sorted(files.items()):
+        if _edits.may_be_outdated(file):
+            with contextlib.suppress(OSError), open(file, "rb") as source:
+                found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
+    return found
