@@ -1,8 +1,12 @@
 """What the key of a cached call sees of the modules that its arguments lead to, and how often it looks."""
 
+import textwrap
+
 import pytest
 from peers import write
 from test_cache import Project
+
+from raygo._calls import _paths
 
 
 @pytest.fixture
@@ -100,3 +104,58 @@ def test_subclasses_count_wherever_their_base_and_the_code_that_lists_them_are(p
         write(project.folder, {"lib.py": f"class Plugin: ...\nclass Fast(Plugin): rate = {rate}"})
         assert project.run(script) == ["use"] * calls
         assert project.out.split() == [str(rate)] * 5
+
+
+def test_options_of_each_call_do_not_hash_the_settings_again(project):
+    script = """
+    import lib
+    use = cached(lambda score, call: ran("use") or score() * lib.plain() * int(os.environ["SCALE"]))
+    env = {"env_vars": {}}
+    for call, scale in enumerate("1112"):
+        env["env_vars"]["SCALE"] = scale
+        print(raygo.get(use.options(name=f"call{call}", runtime_env=env).remote(lib.plain, call % 3)))
+    """
+    write(project.folder, {"lib.py": TABLE.replace("RATE", "1").replace("FACTOR", "3")})
+    for calls in (4, 0):
+        assert project.run(script) == ["use"] * calls
+        of_driver = [line for line in project.out.splitlines() if not line.startswith("(")]
+        assert of_driver == ["hashed", "hashed", "9", "9", "9", "hashed", "hashed", "18"]
+
+
+@pytest.mark.parametrize("select", ["None", "lib.select", "raygo.put(lib.select)"])
+def test_a_global_in_a_query_is_not_hashed_in_each_call(project, select):
+    module = """
+    class Frame:
+        def query(self, text): return globals_of_caller()[text[1:]]()
+    def globals_of_caller():
+        import sys
+        return sys._getframe(2).f_globals
+    def select(): return Frame().query("@TABLE")
+    """
+    script = f"""
+    import lib
+    if {select != "None"}:
+        use = cached(lambda select, call: ran("use") or select())
+    else:
+        use = cached(lambda select, call: ran("use") or lib.select())
+    select = {select}
+    print(*raygo.get([use.remote(select, call) for call in range(6)]))
+    """
+    for rate, calls in ((1, 6), (1, 0), (20, 6)):
+        table = TABLE.replace("RATE", str(rate)).replace("FACTOR", "1")
+        write(project.folder, {"lib.py": table + textwrap.dedent(module)})
+        assert project.run(script) == ["use"] * calls
+        *hashed, results = [line for line in project.out.splitlines() if not line.startswith("(")]
+        assert results.split() == [str(rate)] * 6
+        assert len(hashed) <= 2
+
+
+def test_many_lists_are_searched_for_paths_only_if_a_sample_has_one(tmp_path):
+    file = str(tmp_path / "input.csv")
+    teams = {f"team{team}": [f"user{team}_{n}@example.com" for n in range(20)] for team in range(100)}
+    assert [name for name in _paths.named_in([teams, file]) if "." in name] == [file]
+    assert file in _paths.named_in(teams | {"input": file})
+    assert file in _paths.named_in(teams | {"command": ["sort", file]})
+    assert file in _paths.named_in({"inputs": [file] * 20} | teams)
+    assert file in _paths.named_in([[*row, file] for row in teams.values()])
+    assert file in _paths.named_in(["a word"] * 1000 + [file])

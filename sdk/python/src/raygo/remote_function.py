@@ -51,8 +51,7 @@ class RemoteFunction(Generic[Handle]):
         # The peer knows the function with its options by a number: see `_call.define`. This caches the session's
         # epoch for which that is good, the number, and the ref of the pickled function if it travels as an object.
         self._class: tuple[object, bytes, ObjectRef[Any] | None] = (None, b"", None)
-        # For a function whose results are cached on disk: the pickle that was last described, and its description.
-        self._memo: tuple[bytes, Memo] | None = None
+        self._memo: Memo | None = None  # only if its results are cached on disk
         self._additions = b""  # the modules that were pickled with the function: see `_late`
 
     def remote(self, /, *args: Any, **kwargs: Any) -> Handle:
@@ -85,7 +84,7 @@ class RemoteFunction(Generic[Handle]):
                 handle = _local.call(session, self._function, self._returns, args, kwargs)
                 return handle
             epoch, number, code = self._class = self._define(session)
-        memo = self._memo[1].describe(session, args, kwargs) if self._memo else None
+        memo = self._memo.describe(session, args, kwargs) if self._memo else None
         if self._memo and not memo:
             return self._uncached._submit(args, kwargs)  # type: ignore[no-any-return]
         arguments = _call.pack(session, args, kwargs, code, cutter=self._cutter, memo=memo)
@@ -140,11 +139,11 @@ class RemoteFunction(Generic[Handle]):
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
         code = self._source.code(session, retry_on, self._returns == "dynamic")
         self._additions = code.additions
-        is_described = self._memo and self._memo[0] is code.pickled[0]
+        is_described = self._memo and self._memo.pickled is code.pickled[0]
         if isinstance(self._options.get("memoize"), str) and not is_described:
-            from raygo._calls._memo import Memo  # workers start faster without it
+            from raygo._calls._memo import memo_of  # workers start faster without it
 
-            self._memo = code.pickled[0], Memo(session, self._source.name, code, self._options)
+            self._memo = memo_of(session, self._source, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
         env |= code.variables | _late.variables(code.additions) | _cached.variables | _edits.variables()
         written = getattr(self._function, "__code__", None)
@@ -160,7 +159,7 @@ class RemoteFunction(Generic[Handle]):
             _wire.CLASS_CODE: code.data,
         }
         if self._memo:
-            definition[_wire.CLASS_MEMO] = self._memo[1].definition
+            definition[_wire.CLASS_MEMO] = self._memo.definition
         return code.epoch, _call.define(session, definition), code.ref
 
     def __call__(self, *_args: object, **_kwargs: object) -> NoReturn:

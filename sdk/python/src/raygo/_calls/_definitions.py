@@ -85,7 +85,10 @@ class Reach(Walk):
     def _globals_in_texts(self) -> None:
         for scope in self.evaluating.values():
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
-                self._global(scope, (name,))
+                self._global_in_text(scope, name)
+
+    def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
+        self._global(scope, (name,))
 
     def _add(self, name: str, content: Callable[[], Any]) -> bytes:
         """Make a part, and return the digest of its name."""

@@ -7,6 +7,7 @@ only in the first call that leads to it. A script's class is followed again if i
 from __future__ import annotations
 
 import functools
+import sys
 import types
 import weakref
 from collections.abc import Callable, Hashable, Mapping
@@ -132,6 +133,16 @@ class _Pickled(Key):
             self._add_import((holder, scope.get("__name__"), chain), lambda walk: walk._global(scope, chain))
         else:
             super()._global(scope, chain)
+
+    def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
+        """The globals of a module, and those that were pickled with the function, are the same in all calls."""
+        module = sys.modules.get(str(scope.get("__name__")))
+        is_imported = self._is_imported(module) and vars(module) is scope
+        if name in scope and (is_imported or id(scope) in self._context.reads.evaluating):
+            key = module if is_imported else id(scope), name
+            self._add_import(key, lambda walk: walk._global(scope, (name,)))
+        else:
+            super()._global_in_text(scope, name)
 
     def _import(self, statement: _own_code.Import, package: str | None) -> None:
         self._add_import((statement, package), lambda walk: walk._import(statement, package))

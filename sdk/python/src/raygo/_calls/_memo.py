@@ -15,7 +15,7 @@ from raygo._calls import _call, _fingerprint, _notices, _paths
 from raygo._calls._definitions import shown
 from raygo._calls._fingerprint import IncomparableError
 from raygo._calls._keys import Context, Key, of_arguments
-from raygo._calls._source import Code
+from raygo._calls._source import Code, Source
 from raygo._calls._surroundings import READS_VARIABLES, Reads, surroundings
 from raygo._env import _edits, _runtime_env
 from raygo._objects import _repeatable, _values
@@ -27,6 +27,18 @@ _MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses 
 _IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
 _FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
 _MAX_PATHS = 256  # among a function's settings that workers try
+_MAX_MEMOS = 64  # that a function keeps for its sets of options. A full table is emptied.
+
+
+def memo_of(session: Session, source: Source, code: Code, options: Mapping[str, Any]) -> Memo:
+    """Describe a function, or reuse a description. A program may give each call a name or other options of its own."""
+    key = options["memoize"], repr(options.get("runtime_env"))
+    memo: Memo | None = source.memos.get(key)
+    if memo is None or memo.pickled is not code.pickled[0]:
+        if len(source.memos) >= _MAX_MEMOS:
+            source.memos.clear()
+        memo = source.memos[key] = Memo(session, source.name, code, options)
+    return memo
 
 
 class Memo:
@@ -35,9 +47,9 @@ class Memo:
     def __init__(self, session: Session, name: str, code: Code, options: Mapping[str, Any]) -> None:
         self._name = name
         self._warned = False
-        self._pickled = code.pickled[0]
+        self.pickled = code.pickled[0]
         # Workers get the function with the globals that it had when it was pickled, so those are compared.
-        function = _values.unpickled(self._pickled)[0]
+        function = _values.unpickled(self.pickled)[0]
         texts = [options["memoize"], name[-_MAX_TEXT:], _source_of(session, function)[-_MAX_TEXT:]]
         encoded = [text.encode(errors="backslashreplace") for text in texts]
         self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
@@ -64,7 +76,7 @@ class Memo:
         around["Python's version"] = sys.implementation.cache_tag
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
-        self._epoch, self._context = session.epoch, Context(variables, Reads.of(walk), self._pickled)
+        self._epoch, self._context = session.epoch, Context(variables, Reads.of(walk), self.pickled)
         self._reads_by_text = bool(walk.evaluating) or not walk.words.isdisjoint(READS_VARIABLES)
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
         if len(paths) > _MAX_PATHS:
@@ -95,7 +107,7 @@ class Memo:
         else:
             if self._epoch is not session.epoch:  # A notebook may have reloaded its modules.
                 self._epoch = session.epoch
-                self._context = Context(self._context.variables, self._context.reads, self._pickled)
+                self._context = Context(self._context.variables, self._context.reads, self.pickled)
             keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
                 of_values, their_refs = of_arguments(session, self._context, (args, keywords))

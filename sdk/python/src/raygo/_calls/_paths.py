@@ -16,6 +16,7 @@ _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
 _MAX_WORDS = 64  # texts without a slash or an extension that one search returns
 _MANY, _SAMPLE = 128, 16  # items of a container
+_ROWS = (list, tuple, set, frozenset)
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
 _NAME = re.compile(r"\w")
 
@@ -59,7 +60,11 @@ def _may_list_files(container: Any) -> bool:
         sample = [*container[:: len(container) // _SAMPLE], container[-1]]
     else:
         sample = list(itertools.islice(container.items() if isinstance(container, dict) else container, _SAMPLE))
-    texts = named_in(sample, _first_parts)
+    return _has_file(sample)
+
+
+def _has_file(sample: list[Any]) -> bool:
+    texts = named_in(sample, lambda value: value if value is sample else _first_parts(value))
     # A file may be an output that does not exist yet. But "/" does, also for the paths of URLs.
     return any(os.path.exists(os.path.dirname(text).rstrip("/") or text) for text in texts)
 
@@ -78,9 +83,20 @@ def _parts(value: Any) -> Any:
     if _is_array_of_texts(value) and len(value) > _MANY and not _may_list_files(_sample_of(value)):
         return ()
     is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
-    if is_large and not _may_list_files(value):
-        return ()
-    return _all_parts(value)
+    if is_large:
+        return _all_parts(value) if _may_list_files(value) else ()
+    return _without_rows_of_data(list(itertools.islice(_all_parts(value), _MAX_VALUES)))
+
+
+def _without_rows_of_data(parts: list[Any]) -> list[Any]:
+    """Many lists side by side are one large container, such as addresses by team."""
+    rows = [part for part in parts if type(part) in _ROWS and _SAMPLE < len(part) <= _MANY]
+    if len(rows) <= _SAMPLE:
+        return parts
+    if _has_file([*rows[-1], *(next(iter(row)) for row in rows)]):  # Paths may fill a column, or a row.
+        return parts
+    of_data = set(map(id, rows))
+    return [part for part in parts if id(part) not in of_data]
 
 
 def _is_array_of_texts(value: Any) -> bool:

@@ -18,6 +18,7 @@ from raygo._objects._cached import UNSTEADY_VARIABLES
 READS_VARIABLES = ("environ", "getenv", "expandvars")
 LISTS_SUBCLASSES = "__subclasses__"
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
+_NAME_IN_TEXT = re.compile(r"(?:@|\$\{?)\w+")  # of a global or of a variable
 
 
 class Reads(NamedTuple):
@@ -29,7 +30,7 @@ class Reads(NamedTuple):
 
     @classmethod
     def of(cls, walk: Reach) -> Reads:
-        texts = {text for text in walk.texts if "$" in text or "@" in text} | walk.texts.intersection(os.environ)
+        texts = walk.texts.intersection(os.environ).union(_NAME_IN_TEXT.findall(" ".join(walk.texts)))
         return cls(walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES)), texts, walk.evaluating)
 
     def add_to(self, walk: Reach) -> None:
