@@ -150,6 +150,32 @@ def test_a_global_in_a_query_is_not_hashed_in_each_call(project, select):
         assert len(hashed) <= 2
 
 
+@pytest.mark.parametrize("home", ["script", "module"])
+@pytest.mark.parametrize("text", ["in the code", "in an argument"])
+def test_a_query_sees_the_value_that_an_argument_brings(project, home, text):
+    definitions = f"""
+    import sys, types
+    class Frame:
+        def query(self, text): return getattr(caller()[text[1:].split(".")[0]], text.split(".")[1])
+    def caller(): return sys._getframe(2).f_globals
+    settings = types.SimpleNamespace(one=1, low=0)
+    def make():
+        class Selector:
+            def select(self, text): return settings.one * Frame().query({"text" if "argument" in text else "LOW"})
+        return Selector
+    Selector = make()
+    """.replace("LOW", "'@settings.low'")
+    script = f"""
+    use = cached(lambda selector, text: (selector or Selector()).select(text))
+    for low in (1, 3, 5):
+        settings.low = low
+        print(raygo.get(use.remote(Selector(), {"'@settings.low'" if "argument" in text else None})))
+    """
+    write(project.folder, {"lib.py": textwrap.dedent(definitions)})
+    project.run((definitions if home == "script" else "\n    from lib import Selector, settings") + script)
+    assert project.out.split() == ["1", "3", "5"]
+
+
 def test_many_lists_are_searched_for_paths_only_if_a_sample_has_one(tmp_path):
     file = str(tmp_path / "input.csv")
     teams = {f"team{team}": [f"user{team}_{n}@example.com" for n in range(20)] for team in range(100)}
@@ -158,4 +184,5 @@ def test_many_lists_are_searched_for_paths_only_if_a_sample_has_one(tmp_path):
     assert file in _paths.named_in(teams | {"command": ["sort", file]})
     assert file in _paths.named_in({"inputs": [file] * 20} | teams)
     assert file in _paths.named_in([[*row, file] for row in teams.values()])
+    assert file in _paths.named_in([[*row, file if n < 99 else None] for n, row in enumerate(teams.values())])
     assert file in _paths.named_in(["a word"] * 1000 + [file])

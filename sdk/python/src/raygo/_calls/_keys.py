@@ -7,7 +7,6 @@ only in the first call that leads to it. A script's class is followed again if i
 from __future__ import annotations
 
 import functools
-import sys
 import types
 import weakref
 from collections.abc import Callable, Hashable, Mapping
@@ -134,15 +133,21 @@ class _Pickled(Key):
         else:
             super()._global(scope, chain)
 
+    def _function(self, function: types.FunctionType) -> Any:
+        self.sent_scopes.add(id(function.__globals__))
+        return super()._function(function)
+
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
-        """The globals of a module, and those that were pickled with the function, are the same in all calls."""
-        module = sys.modules.get(str(scope.get("__name__")))
-        is_imported = self._is_imported(module) and vars(module) is scope
-        if name in scope and (is_imported or id(scope) in self._context.reads.evaluating):
-            key = module if is_imported else id(scope), name
-            self._add_import(key, lambda walk: walk._global(scope, (name,)))
-        else:
+        """A global is the same in all calls, unless a function among the arguments can bring its present value."""
+
+        def follow(walk: Reach) -> None:
+            walk.evaluating[id(scope)] = scope  # so that no other gets its id() while the walk is remembered
+            walk._global(scope, (name,))
+
+        if id(scope) in self.sent_scopes:
             super()._global_in_text(scope, name)
+        elif name in scope:
+            self._add_import((id(scope), name), follow)
 
     def _import(self, statement: _own_code.Import, package: str | None) -> None:
         self._add_import((statement, package), lambda walk: walk._import(statement, package))
@@ -217,7 +222,7 @@ def _kept(table: dict[Any, _T], key: Hashable, make: Callable[[], _T]) -> _T:
 
 @functools.lru_cache(1)
 def _context_of_puts(_epoch: object) -> Context:
-    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}))
+    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}, set()))
 
 
 def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _Known:
@@ -228,5 +233,5 @@ def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _K
         digest = with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]], context.variables)
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
-        known[lists_subclasses] = digest, Reads.of(walk)
+        known[lists_subclasses] = digest, Reads.of(walk)._replace(sent_scopes=set())  # It stays as it was put.
     return known[lists_subclasses]

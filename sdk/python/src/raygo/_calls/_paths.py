@@ -93,7 +93,9 @@ def _without_rows_of_data(parts: list[Any]) -> list[Any]:
     rows = [part for part in parts if type(part) in _ROWS and _SAMPLE < len(part) <= _MANY]
     if len(rows) <= _SAMPLE:
         return parts
-    if _has_file([*rows[-1], *(next(iter(row)) for row in rows)]):  # Paths may fill a column, or a row.
+    # Paths may fill a column or a row, with gaps. The diagonal meets each row.
+    diagonal = [next(itertools.islice(row, n % len(row), None)) for n, row in enumerate(rows)]
+    if _has_file([*rows[0], *rows[-1], *diagonal]):
         return parts
     of_data = set(map(id, rows))
     return [part for part in parts if id(part) not in of_data]

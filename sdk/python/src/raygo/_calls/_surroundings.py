@@ -27,16 +27,19 @@ class Reads(NamedTuple):
     words: set[str]
     texts: set[str]
     evaluating: dict[int, Mapping[str, Any]]
+    sent_scopes: set[int]
 
     @classmethod
     def of(cls, walk: Reach) -> Reads:
         texts = walk.texts.intersection(os.environ).union(_NAME_IN_TEXT.findall(" ".join(walk.texts)))
-        return cls(walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES)), texts, walk.evaluating)
+        words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
+        return cls(words, texts, walk.evaluating, walk.sent_scopes)
 
     def add_to(self, walk: Reach) -> None:
         walk.words |= self.words
         walk.texts |= self.texts
         walk.evaluating |= self.evaluating
+        walk.sent_scopes |= self.sent_scopes
 
 
 def with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
