@@ -122,7 +122,7 @@ def test_options_of_each_call_do_not_hash_the_settings_again(project):
         assert of_driver == ["hashed", "hashed", "9", "9", "9", "hashed", "hashed", "18"]
 
 
-@pytest.mark.parametrize("select", ["None", "lib.select", "raygo.put(lib.select)"])
+@pytest.mark.parametrize("select", ["None", "lib.select", "raygo.put(lib.select)", "lib.unnamed"])
 def test_a_global_in_a_query_is_not_hashed_in_each_call(project, select):
     module = """
     class Frame:
@@ -131,6 +131,7 @@ def test_a_global_in_a_query_is_not_hashed_in_each_call(project, select):
         import sys
         return sys._getframe(2).f_globals
     def select(): return Frame().query("@TABLE")
+    unnamed = lambda: select()
     """
     script = f"""
     import lib
@@ -176,13 +177,33 @@ def test_a_query_sees_the_value_that_an_argument_brings(project, home, text):
     assert project.out.split() == ["1", "3", "5"]
 
 
-def test_many_lists_are_searched_for_paths_only_if_a_sample_has_one(tmp_path):
+def test_a_file_among_many_addresses_counts(project):
+    script = """
+    import ctypes
+    teams = [{"members": [f"user{team}_{n}@example.com" for n in range(30)]} for team in range(100)]
+    teams[70]["members"] += ["Input.csv", "out/0.png", "out.d"]
+    @cached
+    def use(teams):
+        ran("use")
+        source, target, folder = teams[70]["members"][-3:]
+        libc = ctypes.CDLL(None)
+        for path in (b"out/0.png", b"out.d/0.png"):
+            libc.mkdir(os.path.dirname(path), 0o700)
+            libc.close(libc.creat(path, 0o600))
+        return os.path.getsize(source)
+    print(raygo.get(use.remote(teams)))
+    """
+    write(project.folder, {"Input.csv": "one"})
+    assert project.run(script) == ["use"]
+    assert project.run(script) == []
+    for output in ("out", "out.d"):
+        (project.folder / output / "0.png").unlink()
+        assert project.run(script) == ["use"]
+    (project.folder / "Input.csv").write_text("three")
+    assert project.run(script) == ["use"]
+    assert project.out == "5\n"
+
+
+def test_the_sample_of_a_long_list_has_its_last_item(tmp_path):
     file = str(tmp_path / "input.csv")
-    teams = {f"team{team}": [f"user{team}_{n}@example.com" for n in range(20)] for team in range(100)}
-    assert [name for name in _paths.named_in([teams, file]) if "." in name] == [file]
-    assert file in _paths.named_in(teams | {"input": file})
-    assert file in _paths.named_in(teams | {"command": ["sort", file]})
-    assert file in _paths.named_in({"inputs": [file] * 20} | teams)
-    assert file in _paths.named_in([[*row, file] for row in teams.values()])
-    assert file in _paths.named_in([[*row, file if n < 99 else None] for n, row in enumerate(teams.values())])
     assert file in _paths.named_in(["a word"] * 1000 + [file])

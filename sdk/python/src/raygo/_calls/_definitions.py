@@ -60,7 +60,7 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
-        self.sent_scopes: set[int] = set()  # the same for the functions that arguments send by value
+        self.sent_globals: set[tuple[int, str]] = set()  # those that travel with arguments, by scope and name
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""

@@ -134,17 +134,18 @@ class _Pickled(Key):
             super()._global(scope, chain)
 
     def _function(self, function: types.FunctionType) -> Any:
-        self.sent_scopes.add(id(function.__globals__))
+        chains = _own_code.uses(function.__code__).chains
+        self.sent_globals.update((id(function.__globals__), chain[0]) for chain in chains)
         return super()._function(function)
 
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
-        """A global is the same in all calls, unless a function among the arguments can bring its present value."""
+        """A global is the same in all calls, unless a function among the arguments brings its present value."""
 
         def follow(walk: Reach) -> None:
             walk.evaluating[id(scope)] = scope  # so that no other gets its id() while the walk is remembered
             walk._global(scope, (name,))
 
-        if id(scope) in self.sent_scopes:
+        if (id(scope), name) in self.sent_globals:
             super()._global_in_text(scope, name)
         elif name in scope:
             self._add_import((id(scope), name), follow)
@@ -233,5 +234,5 @@ def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _K
         digest = with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]], context.variables)
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
-        known[lists_subclasses] = digest, Reads.of(walk)._replace(sent_scopes=set())  # It stays as it was put.
+        known[lists_subclasses] = digest, Reads.of(walk)._replace(sent_globals=set())  # It stays as it was put.
     return known[lists_subclasses]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import os
 import re
@@ -16,7 +17,6 @@ _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
 _MAX_WORDS = 64  # texts without a slash or an extension that one search returns
 _MANY, _SAMPLE = 128, 16  # items of a container
-_ROWS = (list, tuple, set, frozenset)
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
 _NAME = re.compile(r"\w")
 
@@ -33,16 +33,24 @@ def is_likely(text: str) -> bool:
     return is_possible(text) and bool(_LIKELY.search(text))
 
 
-def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> dict[str, bool]:
-    """Return the possible paths in a value, and say of each whether it is surely meant as one."""
+def named_in(
+    whole: Any, parts_of: Callable[[Any], Any] | None = None, others: list[str] | None = None
+) -> dict[str, bool]:
+    """Return the possible paths in a value, and say of each whether it is surely meant as one.
+
+    If there is a list of `others`, it gets the texts beyond the first few, for `that_may_exist`.
+    """
     found: dict[str, bool] = {}
     queue, seen, words = [whole], set(), 0
     path_class = getattr(sys.modules.get("pathlib"), "PurePath", ())
     for value in queue:
         kind = type(value)
         if issubclass(kind, str):
-            if is_likely(value):
-                found.setdefault(value, " " not in value and len(found) < _MAX_WORDS)
+            if others is not None and len(found) >= _MAX_WORDS and ("." in value or "/" in value):
+                others.append(value)
+            elif is_likely(value):
+                is_address = "@" in value and "/" not in value
+                found.setdefault(value, " " not in value and not is_address and len(found) < _MAX_WORDS)
             elif words < _MAX_WORDS and is_possible(value):
                 words += 1
                 found.setdefault(value, False)
@@ -54,16 +62,22 @@ def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> dict[s
     return found
 
 
+def that_may_exist(texts: list[str], folder: str) -> dict[str, bool]:
+    """Leave out texts that name nothing in a folder, such as host names. One listing is cheaper than a stat of each."""
+    with contextlib.suppress(OSError), os.scandir(folder) as entries:
+        names = [entry.name.lower() for entry in itertools.islice(entries, len(texts))]  # A Mac ignores case.
+        if len(names) < len(texts):
+            beginnings = {"", ".", "..", *names}
+            texts = [text for text in texts if text.partition("/")[0].lower() in beginnings]
+    return dict.fromkeys(filter(is_possible, texts), False)
+
+
 def _may_list_files(container: Any) -> bool:
     """Tell from a sample whether a large container has paths, or is data such as a corpus."""
     if isinstance(container, (list, tuple)):
         sample = [*container[:: len(container) // _SAMPLE], container[-1]]
     else:
         sample = list(itertools.islice(container.items() if isinstance(container, dict) else container, _SAMPLE))
-    return _has_file(sample)
-
-
-def _has_file(sample: list[Any]) -> bool:
     texts = named_in(sample, lambda value: value if value is sample else _first_parts(value))
     # A file may be an output that does not exist yet. But "/" does, also for the paths of URLs.
     return any(os.path.exists(os.path.dirname(text).rstrip("/") or text) for text in texts)
@@ -83,22 +97,9 @@ def _parts(value: Any) -> Any:
     if _is_array_of_texts(value) and len(value) > _MANY and not _may_list_files(_sample_of(value)):
         return ()
     is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
-    if is_large:
-        return _all_parts(value) if _may_list_files(value) else ()
-    return _without_rows_of_data(list(itertools.islice(_all_parts(value), _MAX_VALUES)))
-
-
-def _without_rows_of_data(parts: list[Any]) -> list[Any]:
-    """Many lists side by side are one large container, such as addresses by team."""
-    rows = [part for part in parts if type(part) in _ROWS and _SAMPLE < len(part) <= _MANY]
-    if len(rows) <= _SAMPLE:
-        return parts
-    # Paths may fill a column or a row, with gaps. The diagonal meets each row.
-    diagonal = [next(itertools.islice(row, n % len(row), None)) for n, row in enumerate(rows)]
-    if _has_file([*rows[0], *rows[-1], *diagonal]):
-        return parts
-    of_data = set(map(id, rows))
-    return [part for part in parts if id(part) not in of_data]
+    if is_large and not _may_list_files(value):
+        return ()
+    return _all_parts(value)
 
 
 def _is_array_of_texts(value: Any) -> bool:

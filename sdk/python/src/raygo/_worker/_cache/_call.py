@@ -97,15 +97,20 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        named = _named_in([*args, *kwargs.values()]) if is_cached else {}
+        others: list[str] = []
+        named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
+        if others:
+            named = _paths.that_may_exist(others, folder) | named
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
+            if others:  # The call may have made some.
+                named = _paths.that_may_exist(others, folder) | named
             paths: set[str] = set()
             if use.read:
                 given = named if is_cached else _named_in([*args, *kwargs.values()])
@@ -151,7 +156,7 @@ class Call:
             if is_log or is_punctuation or _search.is_installed(path):
                 continue
             if name in named and os.path.isdir(path):
-                blocks += _folders.describe(path, before[name], use)
+                blocks += _folders.describe(path, before.get(name) or _folders.missing(path), use)
             elif is_one_path and returned.get(name) and os.path.isdir(path):
                 blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
             elif named.get(name) or os.path.isfile(path):
@@ -235,8 +240,8 @@ def _working_dir() -> str:
     return "/"
 
 
-def _named_in(values: list[Any]) -> dict[str, bool]:
-    return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values)
+def _named_in(values: list[Any], others: list[str] | None = None) -> dict[str, bool]:
+    return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values, others=others)
 
 
 def _parse(description: bytes) -> tuple[bytes, list[bytes]]:

@@ -76,7 +76,12 @@ def before_call(folder: str, use: _audit.Use) -> Before:
         outputs.new_files()
         return Before(modified, outputs)
     except (OSError, ValueError):
-        return Before(0, Outputs(folder))
+        return missing(folder)
+
+
+def missing(folder: str) -> Before:
+    """Describe a folder that did not exist before a call."""
+    return Before(0, Outputs(folder))
 
 
 def _is_empty(folder: str) -> bool:
