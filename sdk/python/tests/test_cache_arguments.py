@@ -177,6 +177,21 @@ def test_a_query_sees_the_value_that_an_argument_brings(project, home, text):
     assert project.out.split() == ["1", "3", "5"]
 
 
+def test_a_loop_s_variable_does_not_count_for_the_parameter_that_a_query_names(project):
+    script = """
+    class Frame:
+        def query(self, text): return text
+    def select(limit): return Frame().query("@limit") * limit
+    class Selector:
+        def __call__(self, limit): return Frame().query("@limit") * limit
+    use = cached(lambda select, limit: ran("use") or (select or Selector())(limit))
+    for limit in LIMITS:
+        raygo.get([use.remote(each, limit) for each in (select, Selector(), None)])
+    """
+    assert project.run(script.replace("LIMITS", "2, 3")) == ["use"] * 6
+    assert project.run(script.replace("LIMITS", "1, 2, 3")) == ["use"] * 3
+
+
 def test_a_file_among_many_addresses_counts(project):
     script = """
     import ctypes

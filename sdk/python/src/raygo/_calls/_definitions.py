@@ -60,7 +60,10 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
-        self.sent_globals: set[tuple[int, str]] = set()  # those that travel with arguments, by scope and name
+        # Globals by the id() of their scope and their name: those that the script's functions take along, and those
+        # that travel with a call's arguments.
+        self.script_globals: set[tuple[int, str]] = set()
+        self.sent_globals: set[tuple[int, str]] = set()
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""
@@ -86,7 +89,9 @@ class Reach(Walk):
     def _globals_in_texts(self) -> None:
         for scope in self.evaluating.values():
             for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
-                self._global_in_text(scope, name)
+                # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.
+                if scope.get("__name__") != "__main__" or (id(scope), name) in self.script_globals:
+                    self._global_in_text(scope, name)
 
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
         self._global(scope, (name,))
@@ -163,6 +168,8 @@ class Reach(Walk):
         self._setup(str(scope.get("__name__")))
         if not _EVALUATORS.isdisjoint(function.__code__.co_names):
             self.evaluating[id(scope)] = scope
+        if scope.get("__name__") == "__main__":
+            self.script_globals.update((id(scope), chain[0]) for chain in uses.chains)
         for chain in uses.chains:
             if chain[:1] in _REFLECTION or (chain[:2] in _REFLECTION and ("__name__",) in uses.chains):
                 self._all_globals(scope)

@@ -223,7 +223,7 @@ def _kept(table: dict[Any, _T], key: Hashable, make: Callable[[], _T]) -> _T:
 
 @functools.lru_cache(1)
 def _context_of_puts(_epoch: object) -> Context:
-    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}, set()))
+    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}, set(), set()))
 
 
 def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _Known:

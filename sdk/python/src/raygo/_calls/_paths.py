@@ -46,11 +46,12 @@ def named_in(
     for value in queue:
         kind = type(value)
         if issubclass(kind, str):
+            if len(value) > _MAX_LENGTH:
+                continue
             if others is not None and len(found) >= _MAX_WORDS and ("." in value or "/" in value):
                 others.append(value)
             elif is_likely(value):
-                is_address = "@" in value and "/" not in value
-                found.setdefault(value, " " not in value and not is_address and len(found) < _MAX_WORDS)
+                found.setdefault(value, " " not in value and len(found) < _MAX_WORDS)
             elif words < _MAX_WORDS and is_possible(value):
                 words += 1
                 found.setdefault(value, False)

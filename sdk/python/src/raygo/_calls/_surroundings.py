@@ -27,18 +27,20 @@ class Reads(NamedTuple):
     words: set[str]
     texts: set[str]
     evaluating: dict[int, Mapping[str, Any]]
+    script_globals: set[tuple[int, str]]
     sent_globals: set[tuple[int, str]]
 
     @classmethod
     def of(cls, walk: Reach) -> Reads:
         texts = walk.texts.intersection(os.environ).union(_NAME_IN_TEXT.findall(" ".join(walk.texts)))
         words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
-        return cls(words, texts, walk.evaluating, walk.sent_globals)
+        return cls(words, texts, walk.evaluating, walk.script_globals, walk.sent_globals)
 
     def add_to(self, walk: Reach) -> None:
         walk.words |= self.words
         walk.texts |= self.texts
         walk.evaluating |= self.evaluating
+        walk.script_globals |= self.script_globals
         walk.sent_globals |= self.sent_globals
 
 
