@@ -192,6 +192,47 @@ def test_a_loop_s_variable_does_not_count_for_the_parameter_that_a_query_names(p
     assert project.run(script.replace("LIMITS", "1, 2, 3")) == ["use"] * 3
 
 
+def test_a_script_s_class_counts_as_it_was_when_it_was_pickled(project):
+    script = """
+    class Scorer:
+        def __call__(self): return self.rate * FACTOR
+    use = cached(lambda score: ran("use") or score())
+    refs = []
+    for Scorer.rate, FACTOR in ((1, 1), (2, 1), (2, 5)):
+        refs.append(raygo.put(Scorer()))
+    print(*[raygo.get(use.remote(ref)) for ref in refs])
+
+    direct = cached(lambda: ran("direct") or Scorer()())
+    FACTOR = int(os.environ["FIRST"])
+    raygo.get(direct.options(memoize=False).remote())
+    FACTOR = 100
+    print(raygo.get(direct.remote()))
+    """
+    assert project.run(script, FIRST="3") == ["direct"] * 2 + ["use"] * 3
+    assert project.out.split() == ["1", "2", "10", "6"]
+    assert project.run(script, FIRST="4") == ["direct"] * 2
+    assert project.out.split() == ["1", "2", "10", "8"]
+
+
+def test_a_query_counts_in_nested_code_and_with_a_global_that_is_only_assigned(project):
+    script = """
+    import sys
+    class Frame:
+        def query(self, text): return sys._getframe(1).f_globals[text[1:]]
+    LIMIT = int(os.environ["VALUE"])
+    @cached
+    def select(limit=None):
+        global LIMIT
+        if limit:
+            LIMIT = limit
+        return sum(frame.query("@LIMIT") for frame in [Frame()])
+    print(raygo.get(select.remote()))
+    """
+    for limit in ("3", "6"):
+        project.run(script, VALUE=limit)
+        assert project.out == f"{limit}\n"
+
+
 def test_a_file_among_many_addresses_counts(project):
     script = """
     import ctypes

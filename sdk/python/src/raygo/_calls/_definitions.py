@@ -166,10 +166,10 @@ class Reach(Walk):
     def _function(self, function: types.FunctionType) -> Any:
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
         self._setup(str(scope.get("__name__")))
-        if not _EVALUATORS.isdisjoint(function.__code__.co_names):
+        if not _EVALUATORS.isdisjoint(_reducers.names_in(function.__code__)):
             self.evaluating[id(scope)] = scope
         if scope.get("__name__") == "__main__":
-            self.script_globals.update((id(scope), chain[0]) for chain in uses.chains)
+            self.script_globals.update((id(scope), name) for name in uses.globals)
         for chain in uses.chains:
             if chain[:1] in _REFLECTION or (chain[:2] in _REFLECTION and ("__name__",) in uses.chains):
                 self._all_globals(scope)
@@ -296,9 +296,13 @@ class Reach(Walk):
             self._import(statement, spec.parent)
         return code
 
+    def _members(self, cls: type) -> Mapping[str, Any]:
+        return vars(cls)
+
     def _class(self, cls: type) -> Any:
         self._bases.append(cls)
-        members = {name: self._variable(value) for name, value in vars(cls).items() if _counts(cls, name, value)}
+        counted = (member for member in self._members(cls).items() if _counts(cls, *member))
+        members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
         order = [name for name in members if is_imported and not _is_special(name)]

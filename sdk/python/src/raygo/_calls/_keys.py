@@ -27,6 +27,7 @@ from raygo._objects._session import Session
 _MAX_KNOWN = 1024  # entries of each table of a Context. A full one is emptied.
 
 _T = TypeVar("_T")
+_W = TypeVar("_W", bound=Reach)
 _Known = tuple[bytes, Reads]  # the result of a walk
 
 # The values that this process has put, each by whether subclasses count. They belong to no one function.
@@ -61,7 +62,7 @@ def of_arguments(session: Session, context: Context, arguments: Any) -> tuple[by
     if LISTS_SUBCLASSES in walk.words and not context.lists_subclasses:
         # The walk may have passed a class before it met that word, and so has the function's.
         walk = _Arguments(session, context.with_subclasses)
-        of_function = walk.remembered("the function", _Pickled, lambda _: _values.unpickled(context.pickled)[0])
+        of_function = walk.remembered("the function", _Pickled, lambda each: each.unpickle_root(context.pickled))
         digest = of_function + with_surroundings(walk, arguments, context.variables)
     return digest, list(walk.refs)
 
@@ -69,9 +70,26 @@ def of_arguments(session: Session, context: Context, arguments: Any) -> tuple[by
 class Key(Reach):
     """A walk for the key of a call, whose result may have the name of each class that travels by value."""
 
-    def __init__(self, session: Session, root: object = None) -> None:
-        super().__init__(lambda _ref: None, root)
+    def __init__(self, session: Session) -> None:
+        super().__init__(lambda _ref: None)
         self._session = session
+        self._members_sent: dict[type, dict[str, Any]] = {}
+
+    def unpickle(self, load: Callable[[], _T]) -> _T:
+        """Load a value to walk over. The script's classes count as its pickle has them, even if they have changed."""
+        token = _reducers.members_sent.set(self._members_sent)
+        try:
+            return load()
+        finally:
+            _reducers.members_sent.reset(token)
+
+    def unpickle_root(self, pickled: bytes) -> Any:
+        """The same for a cached function, which counts as the user's even if it is installed."""
+        self._root = self.unpickle(lambda: _values.unpickled(pickled)[0])
+        return self._root
+
+    def _members(self, cls: type) -> Mapping[str, Any]:
+        return {**vars(cls), **self._members_sent.get(cls, {})}
 
     def _of_compound(self, value: Any) -> bytes:
         if not issubclass(type(value), ObjectRef) or not value._entry.is_put:  # The peer compares other refs.
@@ -107,9 +125,7 @@ class _Pickled(Key):
         self._context = context
         context.reads.add_to(self)
 
-    def remembered(
-        self, key: Hashable, kind: Callable[[Session, Context], Reach], begin: Callable[[Reach], Any]
-    ) -> bytes:
+    def remembered(self, key: Hashable, kind: Callable[[Session, Context], _W], begin: Callable[[_W], Any]) -> bytes:
         """Return the digest of a new walk, or of an earlier one with that key. `begin` returns what it goes over."""
 
         def run() -> _Known:
@@ -134,8 +150,8 @@ class _Pickled(Key):
             super()._global(scope, chain)
 
     def _function(self, function: types.FunctionType) -> Any:
-        chains = _own_code.uses(function.__code__).chains
-        self.sent_globals.update((id(function.__globals__), chain[0]) for chain in chains)
+        names = _own_code.uses(function.__code__).globals
+        self.sent_globals.update((id(function.__globals__), name) for name in names)
         return super()._function(function)
 
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
@@ -231,7 +247,8 @@ def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _K
     if lists_subclasses not in known:
         context = _context_of_puts(session.epoch)
         walk = _Pickled(session, context.with_subclasses if lists_subclasses else context)
-        digest = with_surroundings(walk, ["put", _store.get(session, [ref], None)[0]], context.variables)
+        (value,) = walk.unpickle(lambda: _store.get(session, [ref], None))
+        digest = with_surroundings(walk, ["put", value], context.variables)
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
         known[lists_subclasses] = digest, Reads.of(walk)._replace(sent_globals=set())  # It stays as it was put.

@@ -49,7 +49,8 @@ class Memo:
         self._warned = False
         self.pickled = code.pickled[0]
         # Workers get the function with the globals that it had when it was pickled, so those are compared.
-        function = _values.unpickled(self.pickled)[0]
+        walk = Key(session)
+        function = walk.unpickle_root(self.pickled)
         texts = [options["memoize"], name[-_MAX_TEXT:], _source_of(session, function)[-_MAX_TEXT:]]
         encoded = [text.encode(errors="backslashreplace") for text in texts]
         self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
@@ -61,14 +62,13 @@ class Memo:
         # The MemoClass of sdk/ipc.
         self.definition: dict[int, Any] = {}
         try:
-            self._compare(session, function, options)
+            self._compare(session, walk, function, options)
         except IncomparableError as error:
             self._warn(str(error))
 
-    def _compare(self, session: Session, function: Any, options: Mapping[str, Any]) -> None:
+    def _compare(self, session: Session, walk: Key, function: Any, options: Mapping[str, Any]) -> None:
         if not session.reads_memo_notes:
             raise IncomparableError("its peer does not compare files: upgrade it to raygo 0.7.0 or later")
-        walk = Key(session, root=function)
         whole = walk.whole(function)
         own_env = options.get("runtime_env") or {}
         variables = tuple(_edits.given_variables(own_env))

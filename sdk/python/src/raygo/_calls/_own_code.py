@@ -49,6 +49,11 @@ class Uses(NamedTuple):
     assigned: set[str]  # globals
     imports: list[Import]
 
+    @property
+    def globals(self) -> set[str]:
+        """Those that a pickle of the code's function takes along."""
+        return self.assigned.union(chain[0] for chain in self.chains)
+
 
 def is_own(module: object, package: str = "") -> bool:
     """Say whether the module of this name is the user's: not installed, or in `package`."""

@@ -5,6 +5,7 @@ No library is imported here: a value of one exists only where the library is loa
 
 from __future__ import annotations
 
+import contextvars
 import functools
 import pickle
 import sys
@@ -31,6 +32,8 @@ _sent: weakref.WeakSet[type] = weakref.WeakSet()
 _copies: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
 # The latest of those for each qualified name.
 received: weakref.WeakValueDictionary[str, type] = weakref.WeakValueDictionary()
+# If this is set, it gets the members that a pickle has for each class in `_sent`.
+members_sent: contextvars.ContextVar[dict[type, dict[str, Any]]] = contextvars.ContextVar("raygo_members_sent")
 
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
@@ -239,3 +242,5 @@ def _set_class(cls: type, how: tuple[Any, ...]) -> None:
         _copies[cls] = how[2] if how[2:] else cls.__qualname__  # Releases before 0.7.0 do not say it.
         received[f"{cls.__module__}.{cls.__qualname__}"] = cls
         how[0](cls, how[1])
+    else:
+        members_sent.get({})[cls] = members_in(how)
