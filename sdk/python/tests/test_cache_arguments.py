@@ -214,6 +214,51 @@ def test_a_script_s_class_counts_as_it_was_when_it_was_pickled(project):
     assert project.out.split() == ["1", "2", "10", "8"]
 
 
+def test_a_class_of_settings_counts_as_it_was_put(project):
+    script = """
+    class Base: RATE = 1
+    class Config(Base): TITLE = os.environ["TITLE"]
+    config = Config()
+    class ByClass:
+        def __call__(self): return Config.RATE
+    class ByInstance:
+        def __call__(self): return config.RATE
+    class Inheriting(Base):
+        def __call__(self): return self.RATE
+    use = cached(lambda score: ran("use") or score())
+    refs = []
+    for rate in (1, 2, 3):
+        Config.RATE = Inheriting.RATE = rate
+        refs += map(raygo.put, (ByClass(), ByInstance(), Inheriting()))
+    print(*[raygo.get(use.remote(ref)) for ref in refs])
+    """
+    for title, calls in (("one", 9), ("two", 0)):
+        assert project.run(script, TITLE=title) == ["use"] * calls
+        assert project.out.split() == list("111222333")
+
+
+def test_the_globals_of_a_put_count_for_a_later_query_and_are_not_kept(project):
+    script = """
+    import gc, sys
+    class Frame:
+        def query(self, text): return sys._getframe(1).f_globals[text[1:]].low
+    @dataclasses.dataclass
+    class Settings:
+        one: int = 1
+        low: int = 0
+    settings = Settings()
+    class Selector:
+        def __call__(self, text): return settings.one * Frame().query(text)
+    use = cached(lambda select, text: select(text))
+    refs = [raygo.put(Selector()) for settings.low in (1, 3, 5)]
+    print(*[raygo.get(use.remote(ref, "@settings")) for ref in refs])
+    gc.collect()
+    print(sum(type(each) is Settings for each in gc.get_objects()))
+    """
+    project.run(script)
+    assert project.out.splitlines() == ["1 3 5", "1"]
+
+
 def test_a_query_counts_in_nested_code_and_with_a_global_that_is_only_assigned(project):
     script = """
     import sys

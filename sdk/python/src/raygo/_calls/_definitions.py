@@ -37,8 +37,6 @@ _OF_VALUES = ("collections", "datetime", "decimal", "fractions", "numpy", "pathl
 _MAX_LITERAL = 10_000  # parts of a special member of a class. This also ends a cycle.
 # With these, code can read any global of its module.
 _REFLECTION = (("globals",), ("eval",), ("exec",), ("sys", "modules"))
-# These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
-_EVALUATORS = frozenset(("query", "eval"))
 
 
 class Reach(Walk):
@@ -59,7 +57,7 @@ class Reach(Walk):
         self._followed: set[object] = set()
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
-        self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of the callers of _EVALUATORS, by id()
+        self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of code that `Uses.evaluates`, by id()
         # Globals by the id() of their scope and their name: those that the script's functions take along, and those
         # that travel with a call's arguments.
         self.script_globals: set[tuple[int, str]] = set()
@@ -87,8 +85,9 @@ class Reach(Walk):
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
     def _globals_in_texts(self) -> None:
+        names = sorted(set(re.findall(r"@(\w+)", " ".join(self.texts)))) if self.evaluating else []
         for scope in self.evaluating.values():
-            for name in sorted({word for text in self.texts for word in re.findall(r"@(\w+)", text)}):
+            for name in names:
                 # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.
                 if scope.get("__name__") != "__main__" or (id(scope), name) in self.script_globals:
                     self._global_in_text(scope, name)
@@ -166,7 +165,7 @@ class Reach(Walk):
     def _function(self, function: types.FunctionType) -> Any:
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
         self._setup(str(scope.get("__name__")))
-        if not _EVALUATORS.isdisjoint(_reducers.names_in(function.__code__)):
+        if uses.evaluates:
             self.evaluating[id(scope)] = scope
         if scope.get("__name__") == "__main__":
             self.script_globals.update((id(scope), name) for name in uses.globals)

@@ -7,6 +7,7 @@ only in the first call that leads to it. A script's class is followed again if i
 from __future__ import annotations
 
 import functools
+import sys
 import types
 import weakref
 from collections.abc import Callable, Hashable, Mapping
@@ -16,6 +17,7 @@ from raygo._calls import _own_code
 from raygo._calls._data import Data
 from raygo._calls._definitions import Hinted, Reach
 from raygo._calls._fingerprint import IncomparableError
+from raygo._calls._own_code import ABSENT
 from raygo._calls._sent import Sent
 from raygo._calls._surroundings import LISTS_SUBCLASSES, Reads, with_surroundings
 from raygo._env import _edits
@@ -89,7 +91,18 @@ class Key(Reach):
         return self._root
 
     def _members(self, cls: type) -> Mapping[str, Any]:
-        return {**vars(cls), **self._members_sent.get(cls, {})}
+        return self._members_sent.get(cls, vars(cls))
+
+    def _attribute(self, holder: Any, name: str) -> Any:
+        live = super()._attribute(holder, name)
+        is_class = issubclass(type(holder), type)
+        bases = (holder if is_class else type(holder)).__mro__
+        if live is ABSENT or self._members_sent.keys().isdisjoint(bases):
+            return live
+        if not is_class and name in _own_code.fields_of(holder):
+            return live
+        sent = next((members[name] for members in map(self._members, bases) if name in members), ABSENT)
+        return ABSENT if hasattr(type(sent), "__get__") else sent
 
     def _of_compound(self, value: Any) -> bytes:
         if not issubclass(type(value), ObjectRef) or not value._entry.is_put:  # The peer compares other refs.
@@ -187,6 +200,23 @@ class _Pickled(Key):
             self._add("an import", lambda: self.remembered(key, _Imported, follow))
 
 
+class _Put(_Pickled):
+    """Follows a value that was put. The globals of its functions are copies, which no later walk may keep alive."""
+
+    def _globals_in_texts(self) -> None:
+        """Any later call may bring a text that names one of those."""
+        for key, scope in self.evaluating.items():
+            for name in sorted(name for of_scope, name in self.sent_globals if of_scope == key):
+                self._global(scope, (name,))
+        super()._globals_in_texts()
+
+    def reads(self) -> Reads:
+        """Return what the walk of a call needs of this one."""
+        modules = {key: sys.modules.get(str(scope.get("__name__"))) for key, scope in self.evaluating.items()}
+        imported = {key: self.evaluating[key] for key, each in modules.items() if each and id(vars(each)) == key}
+        return Reads.of(self)._replace(evaluating=imported, script_globals=set(), sent_globals=set())
+
+
 class _Arguments(_Pickled):
     """Follows the arguments of one call. A script's class is remembered together with the hash of its pickle."""
 
@@ -246,10 +276,10 @@ def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _K
     known = _puts.setdefault(ref, {})
     if lists_subclasses not in known:
         context = _context_of_puts(session.epoch)
-        walk = _Pickled(session, context.with_subclasses if lists_subclasses else context)
+        walk = _Put(session, context.with_subclasses if lists_subclasses else context)
         (value,) = walk.unpickle(lambda: _store.get(session, [ref], None))
         digest = with_surroundings(walk, ["put", value], context.variables)
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it")
-        known[lists_subclasses] = digest, Reads.of(walk)._replace(sent_globals=set())  # It stays as it was put.
+        known[lists_subclasses] = digest, walk.reads()
     return known[lists_subclasses]

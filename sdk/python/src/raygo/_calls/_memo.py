@@ -77,7 +77,8 @@ class Memo:
         self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
         self._refs = list(walk.refs)
         self._epoch, self._context = session.epoch, Context(variables, Reads.of(walk), self.pickled)
-        self._reads_by_text = bool(walk.evaluating) or not walk.words.isdisjoint(READS_VARIABLES)
+        self._reads_variables = not walk.words.isdisjoint(READS_VARIABLES)
+        self._inert = _values.SCALARS - {str} if walk.evaluating else _values.SCALARS  # types that name no global
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
         if len(paths) > _MAX_PATHS:
             paths = list(filter(os.path.isfile, paths))
@@ -102,7 +103,7 @@ class Memo:
         if self._digest is None:
             return None
         refs = self._refs
-        if not kwargs and not self._reads_by_text and _values.SCALARS.issuperset(map(type, args)):
+        if not kwargs and not self._reads_variables and self._inert.issuperset(map(type, args)):
             arguments = _fingerprint.of_scalars(args)
         else:
             if self._epoch is not session.epoch:  # A notebook may have reloaded its modules.

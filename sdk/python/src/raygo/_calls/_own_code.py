@@ -32,6 +32,8 @@ WRAPPED: dict[type, tuple[str, ...]] = {
     functools.partialmethod: ("func",),
     CACHED: ("__wrapped__",),
 }
+# These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
+_EVALUATORS = ("query", "eval")
 
 
 class Import(NamedTuple):
@@ -48,6 +50,7 @@ class Uses(NamedTuple):
     chains: list[tuple[str, ...]]
     assigned: set[str]  # globals
     imports: list[Import]
+    evaluates: bool  # It may give a text to one of _EVALUATORS.
 
     @property
     def globals(self) -> set[str]:
@@ -109,9 +112,12 @@ def with_inner(code: CodeType) -> Iterator[CodeType]:
 @functools.lru_cache(4096)
 def uses(code: CodeType) -> Uses:
     """Read from its instructions what some code refers to."""
-    chains, assigned, imports = set(), set(), []
+    chains, assigned, imports, evaluates = set(), set(), [], False
     for steps in map(_instructions, with_inner(code)):
         for index, step in enumerate(steps):
+            if step.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL") and step.argval in _EVALUATORS:
+                following = steps[index + 1]
+                evaluates |= "CALL" not in following.opname or following.arg != 0  # Torch's `eval()` takes no text.
             if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
                 end = index + 1
                 while steps[end].opname in ("LOAD_ATTR", "LOAD_METHOD"):
@@ -122,7 +128,7 @@ def uses(code: CodeType) -> Uses:
             elif step.opname == "IMPORT_NAME":
                 level, names = steps[index - 2].argval, steps[index - 1].argval
                 imports.append(Import("." * level + step.argval, names or ()))
-    return Uses(sorted(chains), assigned, imports)
+    return Uses(sorted(chains), assigned, imports, evaluates)
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
