@@ -237,9 +237,11 @@ def test_a_class_of_settings_counts_as_it_was_put(project):
         assert project.out.split() == list("111222333")
 
 
-def test_the_globals_of_a_put_count_for_a_later_query_and_are_not_kept(project):
+def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project):
     script = """
     import gc, sys
+    class Table(dict): ...
+    table = Table(one=1)
     class Frame:
         def query(self, text): return sys._getframe(1).f_globals[text[1:]].low
     @dataclasses.dataclass
@@ -248,15 +250,16 @@ def test_the_globals_of_a_put_count_for_a_later_query_and_are_not_kept(project):
         low: int = 0
     settings = Settings()
     class Selector:
-        def __call__(self, text): return settings.one * Frame().query(text)
-    use = cached(lambda select, text: select(text))
+        def __call__(self, text): return settings.one * table["one"] * (Frame().query(text) if text else 1)
+    use = cached(lambda select, text: ran(text or "plain") or select(text))
     refs = [raygo.put(Selector()) for settings.low in (1, 3, 5)]
     print(*[raygo.get(use.remote(ref, "@settings")) for ref in refs])
+    print(*[raygo.get(use.remote(ref, "")) for ref in refs])
     gc.collect()
-    print(sum(type(each) is Settings for each in gc.get_objects()))
+    print(sum(type(each) is Table for each in gc.get_objects()))
     """
-    project.run(script)
-    assert project.out.splitlines() == ["1 3 5", "1"]
+    assert project.run(script) == ["@settings"] * 3 + ["plain"]
+    assert project.out.splitlines() == ["1 3 5", "1 1 1", "1"]
 
 
 def test_a_query_counts_in_nested_code_and_with_a_global_that_is_only_assigned(project):

@@ -85,9 +85,9 @@ class Reach(Walk):
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
     def _globals_in_texts(self) -> None:
-        names = sorted(set(re.findall(r"@(\w+)", " ".join(self.texts)))) if self.evaluating else []
+        names = set(re.findall(r"@(\w+)", " ".join(self.texts))) if self.evaluating else set()
         for scope in self.evaluating.values():
-            for name in names:
+            for name in sorted(scope.keys() & names):
                 # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.
                 if scope.get("__name__") != "__main__" or (id(scope), name) in self.script_globals:
                     self._global_in_text(scope, name)

@@ -201,20 +201,27 @@ class _Pickled(Key):
 
 
 class _Put(_Pickled):
-    """Follows a value that was put. The globals of its functions are copies, which no later walk may keep alive."""
+    """Follows a value that was put. The globals of its functions are copies, and may be large."""
 
-    def _globals_in_texts(self) -> None:
-        """Any later call may bring a text that names one of those."""
-        for key, scope in self.evaluating.items():
-            for name in sorted(name for of_scope, name in self.sent_globals if of_scope == key):
-                self._global(scope, (name,))
-        super()._globals_in_texts()
+    def __init__(self, session: Session, context: Context) -> None:
+        super().__init__(session, context)
+        self._counted_whole: set[tuple[int, str]] = set()
+
+    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
+        super()._global(scope, chain)
+        if len(chain) == 1 or self._attribute(scope.get(chain[0]), chain[1]) is ABSENT:
+            self._counted_whole.add((id(scope), chain[0]))
 
     def reads(self) -> Reads:
-        """Return what the walk of a call needs of this one."""
-        modules = {key: sys.modules.get(str(scope.get("__name__"))) for key, scope in self.evaluating.items()}
-        imported = {key: self.evaluating[key] for key, each in modules.items() if each and id(vars(each)) == key}
-        return Reads.of(self)._replace(evaluating=imported, script_globals=set(), sent_globals=set())
+        """Return what the walk of a call needs. Of the copies it keeps only those that a text could make count more."""
+        scopes = []
+        for key, scope in self.evaluating.items():
+            if getattr(sys.modules.get(str(scope.get("__name__"))), "__dict__", None) is scope:
+                scopes.append(scope)
+            elif rest := {name for of, name in self.sent_globals - self._counted_whole if of == key and name in scope}:
+                scopes.append({name: scope[name] for name in rest})
+        evaluating = {id(scope): scope for scope in scopes}
+        return Reads.of(self)._replace(evaluating=evaluating, script_globals=set(), sent_globals=set())
 
 
 class _Arguments(_Pickled):
