@@ -237,8 +237,9 @@ def test_a_class_of_settings_counts_as_it_was_put(project):
         assert project.out.split() == list("111222333")
 
 
-def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project):
-    script = """
+@pytest.mark.parametrize("settings", ["Settings()", "Settings"])
+def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project, settings):
+    script = f"""
     import gc, sys
     class Table(dict): ...
     table = Table(one=1)
@@ -248,7 +249,7 @@ def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project):
     class Settings:
         one: int = 1
         low: int = 0
-    settings = Settings()
+    settings = {settings}
     class Selector:
         def __call__(self, text): return settings.one * table["one"] * (Frame().query(text) if text else 1)
     use = cached(lambda select, text: ran(text or "plain") or select(text))

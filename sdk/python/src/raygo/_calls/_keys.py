@@ -213,15 +213,27 @@ class _Put(_Pickled):
             self._counted_whole.add((id(scope), chain[0]))
 
     def reads(self) -> Reads:
-        """Return what the walk of a call needs. Of the copies it keeps only those that a text could make count more."""
+        """Return what the walk of a call needs. A text of the call may make a copy count whole."""
         scopes = []
         for key, scope in self.evaluating.items():
             if getattr(sys.modules.get(str(scope.get("__name__"))), "__dict__", None) is scope:
                 scopes.append(scope)
             elif rest := {name for of, name in self.sent_globals - self._counted_whole if of == key and name in scope}:
-                scopes.append({name: scope[name] for name in rest})
+                scopes.append({name: self._as_it_was_put(scope[name]) for name in rest})
         evaluating = {id(scope): scope for scope in scopes}
         return Reads.of(self)._replace(evaluating=evaluating, script_globals=set(), sent_globals=set())
+
+    def _as_it_was_put(self, value: Any) -> Any:
+        """Return a value's digest, since its classes may change. Leave it to the call to refuse one that has none."""
+        if self._is_imported(value):
+            return value
+        walk = _Pickled(self._session, self._context)
+        walk._members_sent = self._members_sent
+        try:
+            digest = with_surroundings(walk, value, self._context.variables)
+        except IncomparableError:
+            return value
+        return value if walk.refs else digest
 
 
 class _Arguments(_Pickled):
