@@ -263,6 +263,21 @@ def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project, settin
     assert project.out.splitlines() == ["1 3 5", "1 1 1", "1"]
 
 
+def test_a_query_may_name_a_global_of_a_put_inside_a_put(project):
+    script = """
+    import sys, types
+    class Frame:
+        def query(self, text): return sys._getframe(1).f_globals[text[1:]].low
+    settings = types.SimpleNamespace(one=1, low=0)
+    def select(text): return settings.one * Frame().query(text)
+    use = cached(lambda refs, text: raygo.get(refs[0])(text))
+    inner = [raygo.put(select) for settings.low in (1, 3)]
+    print(*[raygo.get(use.remote(raygo.put([ref]), "@settings")) for ref in inner])
+    """
+    project.run(script)
+    assert project.out == "1 3\n"
+
+
 def test_a_query_counts_in_nested_code_and_with_a_global_that_is_only_assigned(project):
     script = """
     import sys

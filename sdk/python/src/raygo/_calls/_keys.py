@@ -216,7 +216,8 @@ class _Put(_Pickled):
         """Return what the walk of a call needs. A text of the call may make a copy count whole."""
         scopes = []
         for key, scope in self.evaluating.items():
-            if getattr(sys.modules.get(str(scope.get("__name__"))), "__dict__", None) is scope:
+            is_of_inner_put = "__name__" not in scope
+            if is_of_inner_put or getattr(sys.modules.get(scope["__name__"]), "__dict__", None) is scope:
                 scopes.append(scope)
             elif rest := {name for of, name in self.sent_globals - self._counted_whole if of == key and name in scope}:
                 scopes.append({name: self._as_it_was_put(scope[name]) for name in rest})
@@ -299,6 +300,6 @@ def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _K
         (value,) = walk.unpickle(lambda: _store.get(session, [ref], None))
         digest = with_surroundings(walk, ["put", value], context.variables)
         if walk.refs:
-            raise IncomparableError("a value that was put has the ref of a task inside it")
+            raise IncomparableError("a value that was put has the ref of a task inside it, or one that was dropped")
         known[lists_subclasses] = digest, walk.reads()
     return known[lists_subclasses]
