@@ -47,13 +47,14 @@ class _Function:
         self.modules = [path for path in paths if path.endswith(".py")]
         self.settings = [path for path in paths if not path.endswith(".py")]
         self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
-        self._parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
+        self.parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
+        self._was_loaded = False
 
     def note_loaded(self) -> None:
         """Compare its settings with the driver's, unless an earlier call may have changed them."""
-        if self._parts and self.modules:
-            self.needs_all_modules |= _overrides.any_in(self._parts)
-        self._parts = {}
+        if not self._was_loaded and self.modules:
+            self.needs_all_modules |= _overrides.any_in(self.parts)
+        self._was_loaded = True
 
 
 _UNCACHED = _Function({})
@@ -96,7 +97,7 @@ class Call:
         self._function.note_loaded()
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
-        use.function = function
+        use.function, use.parts = function, self._function.parts
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
@@ -112,7 +113,7 @@ class Call:
             if others:  # The call may have made some.
                 named = _paths.that_may_exist(others, folder) | named
             paths: set[str] = set()
-            if use.read:
+            if use.may_have_retained:
                 given = named if is_cached else _named_in([*args, *kwargs.values()])
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)

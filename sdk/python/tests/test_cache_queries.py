@@ -1,0 +1,93 @@
+"""Pandas takes `@NAME` from its caller's globals, wherever the text of the query has come from."""
+
+import textwrap
+
+import pytest
+from peers import write
+from test_cache import Project
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+SELECT = """
+    import functools, types, pandas
+    LIMIT = VALUE
+    settings = types.SimpleNamespace(one=1, high=VALUE)
+    def rows(): return pandas.DataFrame({"n": range(100)})
+    def select(text): return settings.one * len(rows().query(text))
+    def one_level_up(text): return len(rows().query(text, level=1))
+    @functools.cache
+    def remembered(text): return select(text)
+"""
+
+
+def test_a_module_s_global_counts_wherever_the_text_comes_from(project):
+    script = """
+    import lib
+    plan = raygo.remote(lambda text: text)
+    of_task = cached(lambda text: ran("task") or lib.select(text))
+    of_file = cached(lambda: ran("file") or lib.select(open("query.txt").read()))
+    computed = cached(lambda name: ran("computed") or lib.select("n < @" + name))
+    for call in (
+        lambda: of_task.remote(plan.remote("n < @LIMIT")),
+        lambda: of_task.remote(plan.remote("n < @settings.high")),
+        lambda: of_file.remote(),
+        lambda: computed.remote("LIMIT"),
+    ):
+        print(raygo.get(call()))
+    """
+    every = ["computed", "file", "task", "task"]
+    for value, other, calls in ((5, 0, every), (5, 10, []), (50, 10, every)):
+        module = textwrap.dedent(SELECT).replace("VALUE", str(value)) + f"OTHER = {other}"
+        write(project.folder, {"lib.py": module, "query.txt": "n < @LIMIT"})
+        assert project.run(script) == calls
+        assert project.out.split() == [str(value)] * 4
+
+
+def test_a_query_counts_for_the_calls_that_find_its_result_in_their_worker(project):
+    script = """
+    import lib
+    text = raygo.remote(lambda: "n < @LIMIT").remote()
+    use = cached(lambda text, call: lib.remembered(text))
+    print(*[raygo.get(use.remote(text, call)) for call in range(6)])
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out.split() == [str(value)] * 6
+
+
+def test_a_query_may_name_a_global_of_its_caller_s_caller(project):
+    script = """
+    import stage
+    print(raygo.get(cached(lambda text: stage.count(text)).remote(raygo.remote(lambda: "n < @HIGH").remote())))
+    """
+    for value in (5, 50):
+        stage = f"import lib\nHIGH = {value}\ndef count(text): return lib.one_level_up(text)"
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", "0"), "stage.py": stage})
+        project.run(script)
+        assert project.out == f"{value}\n"
+
+
+def test_an_object_of_the_script_counts_whole_or_the_call_is_not_cached(project):
+    script = """
+    QUERY = "n < @settings.high"
+    def spelled(): return settings.one * len(rows().query("n < @settings.high"))
+    text = raygo.remote(lambda: "n < " + "@" + "settings.high").remote()
+    refs = [
+        cached(lambda: ran("constant") or select(QUERY)).remote(),
+        cached(lambda count: ran("spelled") or count()).remote(spelled),
+        cached(lambda count: ran("put") or count()).remote(raygo.put(spelled)),
+        cached(lambda text: ran("number") or len(rows().head(LIMIT).query(text))).remote("n < @LIMIT"),
+        cached(lambda text: ran("unseen") or select(text)).remote(text),
+    ]
+    print(*raygo.get(refs))
+    """
+    every = ["constant", "number", "put", "spelled", "unseen"]
+    for value, calls in ((5, every), (5, ["unseen"]), (50, every)):
+        assert project.run(SELECT.replace("VALUE", str(value)) + script) == calls
+        assert project.out.splitlines()[-1].split() == [str(value)] * 5
+        assert "names the script's global @settings" in project.err
