@@ -137,6 +137,12 @@ func TestLaws(t *testing.T) {
 	}
 }
 
+// In this run a former voter is cut off just before it asks whether its old copy is the newest.
+func TestAnOldCopyDoesNotGoOnWithoutAnswers(t *testing.T) {
+	killed := slices.IndexFunc(allFaults, func(f faults) bool { return f.name == "several are killed" })
+	tryLaws(t, 1799068527059, allFaults[killed])
+}
+
 func TestASeedGivesTheSameRunTwice(t *testing.T) {
 	for _, f := range allFaults {
 		if a, b := tryLaws(t, 4, f), tryLaws(t, 4, f); a.rand.Uint64() != b.rand.Uint64() {

@@ -373,7 +373,11 @@ func (m *machine) recoverIfNewest() {
 			cmp.Compare(o.id, m.id))
 		return m.canReach(o) && (v.Leads || order > 0)
 	}
-	if slices.ContainsFunc(m.w.running(), isAhead) || slices.ContainsFunc(m.table.All(), msg.Presence.WaitedFor) {
+	// A peer is asked while its link seems to be up, and without its answer there is no verdict.
+	isUnanswered := func(peer string) bool { return !m.canReach(m.w.machine(peer)) }
+	isSilent := slices.ContainsFunc(m.d.linkedPeers(), isUnanswered) ||
+		slices.ContainsFunc(m.table.All(), msg.Presence.WaitedFor)
+	if isSilent || slices.ContainsFunc(m.w.running(), isAhead) {
 		m.do(&msg.Tick{})
 		return
 	}
