@@ -151,6 +151,32 @@ def test_a_global_in_a_query_is_not_hashed_in_each_call(project, select):
         assert len(hashed) <= 2
 
 
+@pytest.mark.parametrize("home", ["script", "module"])
+@pytest.mark.parametrize("text", ["in the code", "in an argument"])
+def test_a_query_sees_the_value_that_an_argument_brings(project, home, text):
+    definitions = f"""
+    import sys, types
+    class Frame:
+        def query(self, text): return getattr(caller()[text[1:].split(".")[0]], text.split(".")[1])
+    def caller(): return sys._getframe(2).f_globals
+    settings = types.SimpleNamespace(one=1, low=0)
+    def make():
+        class Selector:
+            def select(self, text): return settings.one * Frame().query({"text" if "argument" in text else "LOW"})
+        return Selector
+    Selector = make()
+    """.replace("LOW", "'@settings.low'")
+    script = f"""
+    use = cached(lambda selector, text: (selector or Selector()).select(text))
+    for low in (1, 3, 5):
+        settings.low = low
+        print(raygo.get(use.remote(Selector(), {"'@settings.low'" if "argument" in text else None})))
+    """
+    write(project.folder, {"lib.py": textwrap.dedent(definitions)})
+    project.run((definitions if home == "script" else "\n    from lib import Selector, settings") + script)
+    assert project.out.split() == ["1", "3", "5"]
+
+
 def test_a_loop_s_variable_does_not_count_for_the_parameter_that_a_query_names(project):
     script = """
     class Frame:
@@ -209,6 +235,47 @@ def test_a_class_of_settings_counts_as_it_was_put(project):
     for title, calls in (("one", 9), ("two", 0)):
         assert project.run(script, TITLE=title) == ["use"] * calls
         assert project.out.split() == list("111222333")
+
+
+@pytest.mark.parametrize("settings", ["Settings()", "Settings"])
+def test_a_global_of_a_put_counts_whole_only_if_a_query_names_it(project, settings):
+    script = f"""
+    import gc, sys
+    class Table(dict): ...
+    table = Table(one=1)
+    class Frame:
+        def query(self, text): return sys._getframe(1).f_globals[text[1:]].low
+    @dataclasses.dataclass
+    class Settings:
+        one: int = 1
+        low: int = 0
+    settings = {settings}
+    class Selector:
+        def __call__(self, text): return settings.one * table["one"] * (Frame().query(text) if text else 1)
+    use = cached(lambda select, text: ran(text or "plain") or select(text))
+    refs = [raygo.put(Selector()) for settings.low in (1, 3, 5)]
+    print(*[raygo.get(use.remote(ref, "@settings")) for ref in refs])
+    print(*[raygo.get(use.remote(ref, "")) for ref in refs])
+    gc.collect()
+    print(sum(type(each) is Table for each in gc.get_objects()))
+    """
+    assert project.run(script) == ["@settings"] * 3 + ["plain"]
+    assert project.out.splitlines() == ["1 3 5", "1 1 1", "1"]
+
+
+def test_a_query_may_name_a_global_of_a_put_inside_a_put(project):
+    script = """
+    import sys, types
+    class Frame:
+        def query(self, text): return sys._getframe(1).f_globals[text[1:]].low
+    settings = types.SimpleNamespace(one=1, low=0)
+    def select(text): return settings.one * Frame().query(text)
+    use = cached(lambda refs, text: raygo.get(refs[0])(text))
+    inner = [raygo.put(select) for settings.low in (1, 3)]
+    print(*[raygo.get(use.remote(raygo.put([ref]), "@settings")) for ref in inner])
+    """
+    project.run(script)
+    assert project.out == "1 3\n"
 
 
 def test_a_query_counts_in_nested_code_and_with_a_global_that_is_only_assigned(project):

@@ -82,12 +82,37 @@ def test_an_object_of_the_script_counts_whole_or_the_call_is_not_cached(project)
         cached(lambda count: ran("spelled") or count()).remote(spelled),
         cached(lambda count: ran("put") or count()).remote(raygo.put(spelled)),
         cached(lambda text: ran("number") or len(rows().head(LIMIT).query(text))).remote("n < @LIMIT"),
+        cached(lambda text: ran("argument") or select(text)).remote("n < @settings.high"),
         cached(lambda text: ran("unseen") or select(text)).remote(text),
     ]
     print(*raygo.get(refs))
     """
-    every = ["constant", "number", "put", "spelled", "unseen"]
+    every = ["argument", "constant", "number", "put", "spelled", "unseen"]
     for value, calls in ((5, every), (5, ["unseen"]), (50, every)):
         assert project.run(SELECT.replace("VALUE", str(value)) + script) == calls
-        assert project.out.splitlines()[-1].split() == [str(value)] * 5
+        assert project.out.splitlines()[-1].split() == [str(value)] * 6
         assert "names the script's global @settings" in project.err
+
+
+def test_a_query_that_the_key_covers_needs_no_worker_and_affects_no_other_function(project):
+    script = """
+    import types, lib
+    settings = types.SimpleNamespace(one=1, high=5)
+    uncached = raygo.remote(lambda text: settings.one * len(lib.rows().query(text)))
+    raygo.get([uncached.remote("n < @settings.high") for _ in range(4)] if os.environ["FIRST"] else [])
+    use = cached(lambda text: ran("use") or lib.remembered(text))
+    print(*raygo.get([use.remote(f"n < @LIMIT + {more}") for more in range(3)]))
+    """
+    write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", "5") + "print('imported')"})
+    assert project.run(script, FIRST="yes") == ["use"] * 3
+    assert project.run(script, FIRST="") == []
+    assert project.out.splitlines() == ["imported", "5 6 7"]
+
+
+def test_a_very_long_query_counts(project):
+    script = "import lib; print(raygo.get(cached(lambda: lib.long()).remote()))"
+    long = f"def long(): return len(rows().query('n < @LIMIT and n not in {list(range(100, 500))}'))"
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value)) + long})
+        project.run(script)
+        assert project.out == f"{value}\n"

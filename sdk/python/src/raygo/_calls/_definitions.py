@@ -58,8 +58,10 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of code that `Uses.evaluates`, by id()
-        # The globals that the script's functions take along, by the id() of their scope and their name.
-        self._script_globals: set[tuple[int, str]] = set()
+        # Globals by the id() of their scope and their name: those that the script's functions take along, and those
+        # that travel with a call's arguments.
+        self.script_globals: set[tuple[int, str]] = set()
+        self.sent_globals: set[tuple[int, str]] = set()
 
     def whole(self, value: Any) -> bytes:
         """Return the digest of a value with all its parts. Raises IncomparableError."""
@@ -87,7 +89,7 @@ class Reach(Walk):
         for scope in self.evaluating.values():
             for name in sorted(scope.keys() & names):
                 # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.
-                if scope.get("__name__") != "__main__" or (id(scope), name) in self._script_globals:
+                if scope.get("__name__") != "__main__" or (id(scope), name) in self.script_globals:
                     self._global_in_text(scope, name)
 
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
@@ -166,7 +168,7 @@ class Reach(Walk):
         if uses.evaluates:
             self.evaluating[id(scope)] = scope
         if scope.get("__name__") == "__main__":
-            self._script_globals.update((id(scope), name) for name in uses.globals)
+            self.script_globals.update((id(scope), name) for name in uses.globals)
         for chain in uses.chains:
             if chain[:1] in _REFLECTION or (chain[:2] in _REFLECTION and ("__name__",) in uses.chains):
                 self._all_globals(scope)
@@ -403,7 +405,9 @@ def _is_made_for_user(cls: type) -> bool:
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
     """Say whether a global that a function assigns is like `_model = None`. Each worker then makes its own value."""
-    return _own_code.is_imported_scope(scope) and _own_code.begins_as_none(scope["__name__"], name)
+    module = str(scope.get("__name__"))
+    is_imported = module != "__main__" and getattr(sys.modules.get(module), "__dict__", None) is scope
+    return is_imported and _own_code.begins_as_none(module, name)
 
 
 def _counts(cls: type, name: str, value: Any) -> bool:

@@ -162,11 +162,22 @@ class _Pickled(Key):
         else:
             super()._global(scope, chain)
 
+    def _function(self, function: types.FunctionType) -> Any:
+        names = _own_code.uses(function.__code__).globals
+        self.sent_globals.update((id(function.__globals__), name) for name in names)
+        return super()._function(function)
+
     def _global_in_text(self, scope: Mapping[str, Any], name: str) -> None:
-        if _own_code.is_imported_scope(scope) and _reducers.is_imported(sys.modules[scope["__name__"]]):
-            self._add_import((scope["__name__"], name), lambda walk: walk._global(scope, (name,)))
-        else:
+        """A global is the same in all calls, unless a function among the arguments brings its present value."""
+
+        def follow(walk: Reach) -> None:
+            walk.evaluating[id(scope)] = scope  # so that no other gets its id() while the walk is remembered
+            walk._global(scope, (name,))
+
+        if (id(scope), name) in self.sent_globals:
             super()._global_in_text(scope, name)
+        elif name in scope:
+            self._add_import((id(scope), name), follow)
 
     def _import(self, statement: _own_code.Import, package: str | None) -> None:
         self._add_import((statement, package), lambda walk: walk._import(statement, package))
@@ -187,6 +198,43 @@ class _Pickled(Key):
         """Make one part of all the parts that `follow` adds to a walk."""
         if self._is_first(key):
             self._add("an import", lambda: self.remembered(key, _Imported, follow))
+
+
+class _Put(_Pickled):
+    """Follows a value that was put. The globals of its functions are copies, and may be large."""
+
+    def __init__(self, session: Session, context: Context) -> None:
+        super().__init__(session, context)
+        self._counted_whole: set[tuple[int, str]] = set()
+
+    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
+        super()._global(scope, chain)
+        if len(chain) == 1 or self._attribute(scope.get(chain[0]), chain[1]) is ABSENT:
+            self._counted_whole.add((id(scope), chain[0]))
+
+    def reads(self) -> Reads:
+        """Return what the walk of a call needs. A text of the call may make a copy count whole."""
+        scopes = []
+        for key, scope in self.evaluating.items():
+            is_of_inner_put = "__name__" not in scope
+            if is_of_inner_put or getattr(sys.modules.get(scope["__name__"]), "__dict__", None) is scope:
+                scopes.append(scope)
+            elif rest := {name for of, name in self.sent_globals - self._counted_whole if of == key and name in scope}:
+                scopes.append({name: self._as_it_was_put(scope[name]) for name in rest})
+        evaluating = {id(scope): scope for scope in scopes}
+        return Reads.of(self)._replace(evaluating=evaluating, script_globals=set(), sent_globals=set())
+
+    def _as_it_was_put(self, value: Any) -> Any:
+        """Return a value's digest, since its classes may change. Leave it to the call to refuse one that has none."""
+        if self._is_imported(value):
+            return value
+        walk = _Pickled(self._session, self._context)
+        walk._members_sent = self._members_sent
+        try:
+            digest = with_surroundings(walk, value, self._context.variables)
+        except IncomparableError:
+            return value
+        return value if walk.refs else digest
 
 
 class _Arguments(_Pickled):
@@ -241,17 +289,17 @@ def _kept(table: dict[Any, _T], key: Hashable, make: Callable[[], _T]) -> _T:
 
 @functools.lru_cache(1)
 def _context_of_puts(_epoch: object) -> Context:
-    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}))
+    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}, set(), set()))
 
 
 def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _Known:
     known = _puts.setdefault(ref, {})
     if lists_subclasses not in known:
         context = _context_of_puts(session.epoch)
-        walk = _Pickled(session, context.with_subclasses if lists_subclasses else context)
+        walk = _Put(session, context.with_subclasses if lists_subclasses else context)
         (value,) = walk.unpickle(lambda: _store.get(session, [ref], None))
         digest = with_surroundings(walk, ["put", value], context.variables)
         if walk.refs:
             raise IncomparableError("a value that was put has the ref of a task inside it, or one that was dropped")
-        known[lists_subclasses] = digest, Reads.of(walk)
+        known[lists_subclasses] = digest, walk.reads()
     return known[lists_subclasses]

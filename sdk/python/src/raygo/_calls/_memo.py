@@ -78,8 +78,7 @@ class Memo:
         self._refs = list(walk.refs)
         self._epoch, self._context = session.epoch, Context(variables, Reads.of(walk), self.pickled)
         self._reads_variables = not walk.words.isdisjoint(READS_VARIABLES)
-        # The types of arguments that name no global.
-        self._inert = _values.SCALARS - {str} if self._context.reads.evaluating else _values.SCALARS
+        self._inert = _values.SCALARS - {str} if walk.evaluating else _values.SCALARS  # types that name no global
         paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
         if len(paths) > _MAX_PATHS:
             paths = list(filter(os.path.isfile, paths))

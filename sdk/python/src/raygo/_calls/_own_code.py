@@ -12,7 +12,7 @@ import importlib.machinery
 import importlib.util
 import itertools
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from types import CellType, CodeType, MethodType
 from typing import Any, NamedTuple
 
@@ -129,12 +129,6 @@ def uses(code: CodeType) -> Uses:
                 level, names = steps[index - 2].argval, steps[index - 1].argval
                 imports.append(Import("." * level + step.argval, names or ()))
     return Uses(sorted(chains), assigned, imports, evaluates)
-
-
-def is_imported_scope(scope: Mapping[str, Any]) -> bool:
-    """Say whether some globals are those of a module that workers import, and neither the script's nor a copy."""
-    module = str(scope.get("__name__"))
-    return module != "__main__" and getattr(sys.modules.get(module), "__dict__", None) is scope
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:

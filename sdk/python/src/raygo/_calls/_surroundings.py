@@ -10,7 +10,6 @@ import sys
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls import _own_code
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _edits
@@ -27,19 +26,22 @@ class Reads(NamedTuple):
 
     words: set[str]
     texts: set[str]
-    evaluating: dict[int, Mapping[str, Any]]  # only imported modules
+    evaluating: dict[int, Mapping[str, Any]]
+    script_globals: set[tuple[int, str]]
+    sent_globals: set[tuple[int, str]]
 
     @classmethod
     def of(cls, walk: Reach) -> Reads:
         texts = walk.texts.intersection(os.environ).union(_NAME_IN_TEXT.findall(" ".join(walk.texts)))
         words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
-        evaluating = {key: scope for key, scope in walk.evaluating.items() if _own_code.is_imported_scope(scope)}
-        return cls(words, texts, evaluating)
+        return cls(words, texts, walk.evaluating, walk.script_globals, walk.sent_globals)
 
     def add_to(self, walk: Reach) -> None:
         walk.words |= self.words
         walk.texts |= self.texts
         walk.evaluating |= self.evaluating
+        walk.script_globals |= self.script_globals
+        walk.sent_globals |= self.sent_globals
 
 
 def with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:

@@ -9,7 +9,7 @@ import struct
 import sys
 import threading
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from itertools import islice
 from time import monotonic_ns
 from typing import Any
@@ -103,6 +103,7 @@ class Task(Attempt):
     _note = b""
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
     _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+    _ref_slots: Container[int | str] = ()  # the positions and keywords of a cached call's arguments that are refs
     begun = False  # the function was called
     is_constructed = False  # it is a constructor that has made its actor
     # Whether the attempt was cancelled because its timeout ran out.
@@ -203,6 +204,9 @@ class Task(Attempt):
         function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
+        if self.cls.memo is not None:
+            given = [*enumerate(args), *kwargs.items()]
+            call.watch_queries([value for slot, value in given if slot not in self._ref_slots], self.frame)
         call.run(function.call, args, kwargs, lambda result: self._return(function, result))
         if self._memo:
             self._note = call.note(self.id)
@@ -243,6 +247,7 @@ class Task(Attempt):
             kept = self._worker.arena.budget_used()
             args, kwargs, slots = self._load_by_value(given, values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
+                self._ref_slots = frozenset(slots) if self._memo else ()
                 refs = given[1][: len(slots)]  # a memoized call also waits for the refs inside its arguments
                 with self._loading_refs:
                     loaded = self._load(refs, values, in_place=kept < 1)

@@ -13,15 +13,14 @@ import re
 import shlex
 import sys
 import time
-from collections.abc import Container
+from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
 from raygo import _platform
 from raygo._calls import _own_code, _paths, _top_level
-from raygo._calls._fingerprint import IncomparableError
 from raygo._env import _edits, _runtime_env, _search
-from raygo._worker._cache import _conditions, _queries
+from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
 from raygo._worker._cache._retained import Stack
 
@@ -78,12 +77,11 @@ class Use:
         self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
         self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
-        # The user's importable classes and functions in the pickles that it has loaded, and the globals that its
-        # queries have named, as "module:name".
+        # The user's importable classes and functions in the pickles that it has loaded, and the globals that only
+        # its queries name, as "module:name".
         self.code: set[str] = set()
-        self._code_to_retain: set[str] = set()  # those that it has not got from raygo
-        self.parts: Container[str] = ()  # the names of those of its function's key
-        self._of_query = ""  # why a global that one of its queries names cannot be compared
+        self._code_in_files: set[str] = set()  # those that it has not got from raygo
+        self.on_compile: Callable[[object, list[FrameType]], None] | None = None  # gets the source and the stack
         self.has_relative = False
         self.has_subprocess = False
         # What the command lines of its subprocesses may name, apart from programs. Each may be input or output.
@@ -120,10 +118,6 @@ class Use:
         outputs = self._overwritten | self.appended
         return {path: version for path, version in self.read.items() if path not in outputs}
 
-    @property
-    def may_have_retained(self) -> bool:
-        return bool(self._stacks)
-
     def note_retained(self, named: set[str]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
         global has_relative
@@ -143,13 +137,21 @@ class Use:
                         has_relative |= self.has_relative
 
     def retain_code(self) -> None:
-        """Have later calls depend on the classes that this one has unpickled, since it may have kept instances.
+        """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
+        retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
 
-        The same holds for the globals of its queries, since it may have kept their results.
-        """
+    def add_code(self, name: str, is_retained: bool) -> None:
+        """Have this call depend on "module:name", and the later ones too if it has retained something of that."""
+        self.code.add(name)
+        if is_retained and len(retained_code) <= MAX_FILES:
+            retained_code.add(name)
+
+    def refuse(self, why: str, is_retained: bool) -> None:
+        """Store no result of this call, nor of the later ones if it has retained what cannot be compared."""
         global _problem
-        _problem = _problem or self._of_query
-        retained_code.update(itertools.islice(self._code_to_retain, max(MAX_FILES + 1 - len(retained_code), 0)))
+        self.problem = why
+        if is_retained:
+            _problem = _problem or f"its worker may have kept a result of an earlier call, in which {why}"
 
     def _note_imported(self, module: str, paths: set[str]) -> bool:
         """Add files to `imported` if a module has only made globals of them, and their times show any change."""
@@ -184,11 +186,11 @@ class Use:
             if args[0] != "__main__" and _is_own_module(args[0]):
                 self.code.add(f"{args[0]}:{args[1]}")
                 if not str(frame.f_globals.get("__name__")).startswith("raygo."):
-                    self._code_to_retain.add(f"{args[0]}:{args[1]}")
+                    self._code_in_files.add(f"{args[0]}:{args[1]}")
             return
         if event == "compile":
-            if self.function is not None and (names := _queries.names_in(args[0])):
-                self._note_query(names, frame)
+            if self.on_compile:
+                self.on_compile(args[0], _frames_from(frame))
             return
         if event in _STARTS:
             self.has_subprocess = True
@@ -242,20 +244,6 @@ class Use:
         else:
             self._note_read(path, frame)
 
-    def _note_query(self, names: set[str], frame: FrameType) -> None:
-        frames = _frames_from(frame)
-        for named in _queries.globals_among(names, frames):
-            try:
-                code = named.to_compare(self.function, self.parts)
-            except IncomparableError as error:
-                self.problem = self._of_query = str(error)
-                self._watch(frames)
-                continue
-            if code:
-                self.code.add(code)
-                self._code_to_retain.add(code)
-                self._watch(frames)
-
     def _note_command(self, arguments: Any, folder: Any, frame: FrameType) -> None:
         texts = list(map(os.fsdecode, arguments))
         installed = {*os.get_exec_path(), os.path.dirname(sys.executable), "/bin"}
@@ -294,22 +282,17 @@ class Use:
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
         site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
-        paths = self._watch(frames)
+        if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
+            of_call = _frames_from(sys._current_frames().get(self._thread))
+            frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
+        codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
+        if codes not in self._stacks:
+            self._stacks[codes] = Stack(frames, self.function), set()
         self._sites.setdefault(site, set()).add(path)
         if path not in self.read or path in self._overwritten:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
-        paths.add(path)
-
-    def _watch(self, frames: list[FrameType]) -> set[str]:
-        """Have `note_retained` look at what some running functions keep. Return the set of their files."""
-        if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
-            of_call = _frames_from(sys._current_frames().get(self._thread))
-            frames = frames + [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
-        codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
-        if codes not in self._stacks:
-            self._stacks[codes] = Stack(frames, self.function), set()
-        return self._stacks[codes][1]
+        self._stacks[codes][1].add(path)
 
 
 def _words_in(command: list[str]) -> set[str]:

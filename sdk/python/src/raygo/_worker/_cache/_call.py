@@ -29,6 +29,7 @@ from raygo._worker._cache._conditions import (
     WORKING_DIR,
     Condition,
 )
+from raygo._worker._cache._queries import Queries
 from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
@@ -70,6 +71,7 @@ class Call:
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
+        self._queries: Queries | None = None
 
     def confirm(self, description: bytes) -> bytes:
         """Return the digest of an offer whose conditions hold, or no bytes."""
@@ -91,13 +93,18 @@ class Call:
         finally:
             use.note_retained(set())
 
+    def watch_queries(self, by_value: list[Any], message: bytes) -> None:
+        """`by_value` are those of a cached call's arguments that are no refs. They have come in `message`."""
+        self._queries = Queries(self.use, self._function.parts, by_value, message)
+        self.use.on_compile = self._queries.note
+
     def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
-        use.function, use.parts = function, self._function.parts
+        use.function = function
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
@@ -110,10 +117,13 @@ class Call:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
+            use.on_compile = None  # so that no cycle keeps the arguments
+            if self._queries:
+                self._queries.finish()
             if others:  # The call may have made some.
                 named = _paths.that_may_exist(others, folder) | named
             paths: set[str] = set()
-            if use.may_have_retained:
+            if use.read:
                 given = named if is_cached else _named_in([*args, *kwargs.values()])
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
