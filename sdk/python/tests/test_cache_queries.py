@@ -47,10 +47,19 @@ def test_a_module_s_global_counts_wherever_the_text_comes_from(project):
         assert project.out.split() == [str(value)] * 4
 
 
-def test_a_query_counts_for_the_calls_that_find_its_result_in_their_worker(project):
-    script = """
+@pytest.mark.parametrize(
+    "first",
+    [
+        "raygo.remote(lambda text: lib.remembered(text)).remote(text)",
+        "cached(lambda: lib.remembered('n < @LIMIT')).remote()",
+        "cached(lambda text: lib.select(text) + lib.remembered(text)).remote(text)",
+    ],
+)
+def test_a_query_counts_for_the_calls_that_find_its_result_in_their_worker(project, first):
+    script = f"""
     import lib
     text = raygo.remote(lambda: "n < @LIMIT").remote()
+    raygo.get({first})
     use = cached(lambda text, call: lib.remembered(text))
     print(*[raygo.get(use.remote(text, call)) for call in range(6)])
     """
@@ -83,14 +92,15 @@ def test_an_object_of_the_script_counts_whole_or_the_call_is_not_cached(project)
         cached(lambda count: ran("put") or count()).remote(raygo.put(spelled)),
         cached(lambda text: ran("number") or len(rows().head(LIMIT).query(text))).remote("n < @LIMIT"),
         cached(lambda text: ran("argument") or select(text)).remote("n < @settings.high"),
+        cached(lambda _, text: ran("large") or select(text)).remote(bytes(1 << 20), "n < @settings.high"),
         cached(lambda text: ran("unseen") or select(text)).remote(text),
     ]
     print(*raygo.get(refs))
     """
-    every = ["argument", "constant", "number", "put", "spelled", "unseen"]
+    every = ["argument", "constant", "large", "number", "put", "spelled", "unseen"]
     for value, calls in ((5, every), (5, ["unseen"]), (50, every)):
         assert project.run(SELECT.replace("VALUE", str(value)) + script) == calls
-        assert project.out.splitlines()[-1].split() == [str(value)] * 6
+        assert project.out.splitlines()[-1].split() == [str(value)] * 7
         assert "names the script's global @settings" in project.err
 
 
@@ -100,7 +110,7 @@ def test_a_query_that_the_key_covers_needs_no_worker_and_affects_no_other_functi
     settings = types.SimpleNamespace(one=1, high=5)
     uncached = raygo.remote(lambda text: settings.one * len(lib.rows().query(text)))
     raygo.get([uncached.remote("n < @settings.high") for _ in range(4)] if os.environ["FIRST"] else [])
-    use = cached(lambda text: ran("use") or lib.remembered(text))
+    use = cached(lambda text: ran("use") or lib.select(text))
     print(*raygo.get([use.remote(f"n < @LIMIT + {more}") for more in range(3)]))
     """
     write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", "5") + "print('imported')"})
@@ -116,3 +126,16 @@ def test_a_very_long_query_counts(project):
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value)) + long})
         project.run(script)
         assert project.out == f"{value}\n"
+
+
+def test_a_setting_that_is_none_counts_and_so_does_a_variable_behind_a_function(project):
+    script = """
+    import lib
+    text = raygo.remote(lambda: "n < @cutoff() and n != @SKIP").remote()
+    print(raygo.get(cached(lambda text: lib.select(text)).remote(text)))
+    """
+    for skip, cutoff, rows in ((None, "5", 5), (3, "5", 4), (3, "50", 49)):
+        more = f"import os\nSKIP = {skip}\ndef cutoff(): return int(os.environ['CUTOFF'])"
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", "0") + more})
+        project.run(script, CUTOFF=cutoff)
+        assert project.out == f"{rows}\n"

@@ -51,7 +51,8 @@ retained: dict[str, Version] = {}
 _unused: dict[Any, dict[str, Version]] = {}
 # The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES, as above.
 imported: dict[str, Version] = {}
-# The user's classes and functions in the pickles among those files, as in `Use.code`. Up to MAX_FILES.
+# The user's classes and functions in the pickles among those files, and the globals behind kept results of queries, as
+# in `Use.code`. Up to MAX_FILES.
 retained_code: set[str] = set()
 # Whether a call that has retained a file has used a relative path.
 has_relative = False
@@ -138,20 +139,7 @@ class Use:
 
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
-        retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
-
-    def add_code(self, name: str, is_retained: bool) -> None:
-        """Have this call depend on "module:name", and the later ones too if it has retained something of that."""
-        self.code.add(name)
-        if is_retained and len(retained_code) <= MAX_FILES:
-            retained_code.add(name)
-
-    def refuse(self, why: str, is_retained: bool) -> None:
-        """Store no result of this call, nor of the later ones if it has retained what cannot be compared."""
-        global _problem
-        self.problem = why
-        if is_retained:
-            _problem = _problem or f"its worker may have kept a result of an earlier call, in which {why}"
+        retain_code(self._code_in_files)
 
     def _note_imported(self, module: str, paths: set[str]) -> bool:
         """Add files to `imported` if a module has only made globals of them, and their times show any change."""
@@ -324,6 +312,11 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
         frames.append(frame)
         frame = frame.f_back
     return frames
+
+
+def retain_code(names: set[str]) -> None:
+    """Add to `retained_code`."""
+    retained_code.update(itertools.islice(names, max(MAX_FILES + 1 - len(retained_code), 0)))
 
 
 def retain(use: Use) -> None:

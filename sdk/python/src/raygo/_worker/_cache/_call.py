@@ -29,7 +29,7 @@ from raygo._worker._cache._conditions import (
     WORKING_DIR,
     Condition,
 )
-from raygo._worker._cache._queries import Queries
+from raygo._worker._cache._queries import Queries, Sent
 from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
@@ -50,6 +50,8 @@ class _Function:
         self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
         self.parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
         self._was_loaded = False
+        # `Queries.of_script` of one of its calls. Later ones may find that query's result in the function's globals.
+        self.unseen_global = ""
 
     def note_loaded(self) -> None:
         """Compare its settings with the driver's, unless an earlier call may have changed them."""
@@ -71,7 +73,6 @@ class Call:
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
-        self._queries: Queries | None = None
 
     def confirm(self, description: bytes) -> bytes:
         """Return the digest of an offer whose conditions hold, or no bytes."""
@@ -93,18 +94,17 @@ class Call:
         finally:
             use.note_retained(set())
 
-    def watch_queries(self, by_value: list[Any], message: bytes) -> None:
-        """`by_value` are those of a cached call's arguments that are no refs. They have come in `message`."""
-        self._queries = Queries(self.use, self._function.parts, by_value, message)
-        self.use.on_compile = self._queries.note
-
-    def run(self, function: Callable[..., Any], args: Any, kwargs: Any, finish: Callable[[Any], None]) -> None:
+    def run(
+        self, function: Callable[..., Any], args: Any, kwargs: Any, sent: Sent, finish: Callable[[Any], None]
+    ) -> None:
         """Call a function, give its result to `finish`, and note what it has used."""
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
+        queries = Queries(use, self._function.parts, sent)
+        use.on_compile = queries.note
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
@@ -118,8 +118,9 @@ class Call:
                 finish(result)
         finally:
             use.on_compile = None  # so that no cycle keeps the arguments
-            if self._queries:
-                self._queries.finish()
+            queries.note_retained()
+            if is_cached and queries.of_script:
+                self._function.unseen_global = queries.of_script
             if others:  # The call may have made some.
                 named = _paths.that_may_exist(others, folder) | named
             paths: set[str] = set()
@@ -146,6 +147,11 @@ class Call:
         use, function = self.use, self._function
         if use.problem:
             raise IncomparableError(use.problem)
+        if function.unseen_global:
+            raise IncomparableError(
+                f"a query of its function names the script's global @{function.unseen_global} in a text that raygo "
+                "cannot see beforehand: assign the value to a local variable, and name that"
+            )
         if _cached.unnamed:
             raise IncomparableError(
                 f"its result has a {_cached.unnamed[0]}, whose class came from another task, or equals an earlier one: "

@@ -19,6 +19,7 @@ from types import SimpleNamespace
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
+from raygo._calls._surroundings import variables_read
 from raygo._env._edits import job_folder, program_began, spellings_of_job_folder
 from raygo._protocol._wire import U32
 from raygo._worker._cache._recent import Recent
@@ -180,7 +181,8 @@ def _of_names(folder: str) -> object:
 @functools.lru_cache(1024)
 def _of_code(name: str) -> object:
     """A process keeps the code that it has imported, so the first answer holds."""
-    return Reach(lambda _ref: None).whole(pkgutil.resolve_name(name))
+    walk = Reach(lambda _ref: None)
+    return walk.whole(pkgutil.resolve_name(name)), variables_read(walk)
 
 
 def _of_imported(path: str, read: Version) -> object:
@@ -290,6 +292,6 @@ def _changed_in(block: bytes) -> tuple[str, bool]:
         except Exception:  # the call will meet the cause, if that matters
             value = ""
         if value[:_HINT] != hints[index * _HINT : (index + 1) * _HINT]:
-            return here.partition("\0")[0], is_shared
+            return name.replace(":", ".").rstrip(".") if kind == CODE else here.partition("\0")[0], is_shared
         values.append(value)
     return "" if _short("".join(values)) == digest else "one of its files", is_shared

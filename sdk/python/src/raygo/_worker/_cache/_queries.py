@@ -12,7 +12,7 @@ import re
 import sys
 from collections.abc import Container, Iterable, Iterator
 from types import FrameType, ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 
 from raygo._calls import _own_code
 from raygo._calls._fingerprint import IncomparableError, Walk
@@ -22,54 +22,76 @@ from raygo._worker._cache._retained import Stack
 _COMPILED_NAME = re.compile(r"__pd_eval_local_(\w+)")  # what pandas has made of `@NAME` when it compiles the text
 
 
-class Queries:
-    """The queries of one cached call."""
+class Sent(NamedTuple):
+    """What a call has got from its caller."""
 
-    def __init__(self, use: _audit.Use, parts: Container[str], by_value: list[Any], message: bytes) -> None:
-        """`parts` are those of the function's key. `by_value` are the arguments that are no refs, from `message`."""
-        self._use, self._parts, self._by_value, self._message = use, parts, by_value, message
-        # For each global that the key lacks: the running functions, and its "module:name" or why it has none.
-        self._unseen: dict[tuple[object, str], tuple[Stack, str | IncomparableError]] = {}
+    by_value: list[Any]  # the arguments that are no refs
+    message: bytes  # It has their pickle, unless that is large.
+
+
+class Queries:
+    """The queries of one call."""
+
+    def __init__(self, use: _audit.Use, parts: Container[str], sent: Sent) -> None:
+        """`parts` are the names of those of the function's key."""
+        self._use, self._parts, self._sent = use, parts, sent
+        # An object among the script's globals that the key may lack, or "". A worker cannot compare it by its name.
+        self.of_script = ""
+        # The functions that were running, by the id()s of their code, with the modules' globals of their queries.
+        self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
 
     def note(self, source: object, frames: list[FrameType]) -> None:
         """Take a text that the code in `frames` compiles. They begin with the innermost."""
         for name, frame in _globals_in(source, frames):
-            if (frame.f_code, name) in self._unseen or self._is_in_key(name, frame):
+            if _counts_with_code(name, frame):
                 continue
-            found = _to_compare(name, frame.f_globals)
-            self._unseen[frame.f_code, name] = Stack(frames, self._use.function), found
+            path = _path_of(name, frame.f_globals)
+            if path:
+                codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
+                if codes not in self._stacks:
+                    self._stacks[codes] = Stack(frames, self._use.function), set()
+                self._stacks[codes][1].add(path)
+            if self._counts_with_call(name, frame):
+                continue
+            if path:
+                self._use.code.add(path)
+            else:
+                self.of_script = name
 
-    def finish(self) -> None:
-        """Have the call depend on those globals, and all later ones too if it may have kept a query's result."""
-        for stack, found in self._unseen.values():
+    def note_retained(self) -> None:
+        """Have later calls depend on the globals of each query whose result may have been kept."""
+        for stack, paths in self._stacks.values():
             is_retained = True
             with contextlib.suppress(Exception):  # a thread may be changing a container
                 is_retained = bool(stack.caches) or stack.has_retained()
-            if isinstance(found, IncomparableError):
-                self._use.refuse(str(found), is_retained)
-            else:
-                self._use.add_code(found, is_retained)
+            if is_retained:
+                _audit.retain_code(paths)
 
-    def _is_in_key(self, name: str, frame: FrameType) -> bool:
-        scope, uses = frame.f_globals, _own_code.uses(frame.f_code)
-        module, value, is_imported = str(scope.get("__name__")), scope[name], _is_imported(scope)
-        if f"{module}.{name}".removeprefix("__main__.") in self._parts:
+    def _counts_with_call(self, name: str, frame: FrameType) -> bool:
+        """Say whether this call's key has a global, because of its function's other texts or its arguments."""
+        if f"{frame.f_globals.get('__name__')}.{name}".removeprefix("__main__.") in self._parts:
             return True
-        if is_imported and _own_code.begins_as_none(module, name):  # The code that loads it counts instead.
-            return True
-        if not is_imported and not _may_count_in_part(value):
-            return True
-        if not uses.evaluates:
+        # The driver follows a text only to code that it sees, and it does not see the classes in a task's result.
+        if not _own_code.uses(frame.f_code).evaluates or (_is_imported(frame.f_globals) and self._use.code):
             return False
-        if name in _names_in([frame.f_code]) and (is_imported or name in uses.globals):
+        if name in _names_in(each for each in self._sent.by_value if type(each) is str):
             return True
-        # The driver does not see the classes in the result of a task, and the call may have changed its arguments.
-        is_reached = not is_imported or not self._use.code
-        return is_reached and f"@{name}".encode() in self._message and name in self._names_in_arguments
+        # The call may have changed its other arguments, so the name must have come with them.
+        return f"@{name}".encode() in self._sent.message and name in self._names_in_arguments
 
     @functools.cached_property
     def _names_in_arguments(self) -> set[str]:
-        return _names_in(self._by_value)
+        return _names_in(self._sent.by_value)
+
+
+def _counts_with_code(name: str, frame: FrameType) -> bool:
+    """Say whether every key that has the code of a frame has this global too."""
+    scope, uses = frame.f_globals, _own_code.uses(frame.f_code)
+    is_spelled = uses.evaluates and name in _names_in([frame.f_code])
+    if not _is_imported(scope):
+        return not _may_count_in_part(scope[name]) or (is_spelled and name in uses.globals)
+    # Of a global that a function has filled in, that function counts instead.
+    return is_spelled or (scope[name] is not None and _own_code.begins_as_none(scope["__name__"], name))
 
 
 def _globals_in(source: object, frames: list[FrameType]) -> Iterator[tuple[str, FrameType]]:
@@ -104,13 +126,9 @@ def _may_count_in_part(value: Any) -> bool:
     return hasattr(value, "__dict__") or _own_code.is_own(type(value).__module__)
 
 
-def _to_compare(name: str, scope: dict[str, Any]) -> str | IncomparableError:
-    """Name a global as a worker finds it without the call's function."""
+def _path_of(name: str, scope: dict[str, Any]) -> str:
+    """Return "module:name" if a worker can find a global without the call's function, or else ""."""
     if _is_imported(scope):
         return f"{scope['__name__']}:{name}"
-    if type(scope[name]) is ModuleType and _is_imported(vars(scope[name])):
-        return f"{scope[name].__name__}:"
-    return IncomparableError(
-        f"a query names the script's global @{name} in a text that is not part of the call: "
-        "assign the value to a local variable, and name that"
-    )
+    is_module = type(scope[name]) is ModuleType and _is_imported(vars(scope[name]))
+    return f"{scope[name].__name__}:" if is_module else ""
