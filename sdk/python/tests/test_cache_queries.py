@@ -51,7 +51,6 @@ def test_a_module_s_global_counts_wherever_the_text_comes_from(project):
     "first",
     [
         "raygo.remote(lambda text: lib.remembered(text)).remote(text)",
-        "cached(lambda: lib.remembered('n < @LIMIT')).remote()",
         "cached(lambda text: lib.select(text) + lib.remembered(text)).remote(text)",
     ],
 )
@@ -92,7 +91,7 @@ def test_an_object_of_the_script_counts_whole_or_the_call_is_not_cached(project)
         cached(lambda count: ran("put") or count()).remote(raygo.put(spelled)),
         cached(lambda text: ran("number") or len(rows().head(LIMIT).query(text))).remote("n < @LIMIT"),
         cached(lambda text: ran("argument") or select(text)).remote("n < @settings.high"),
-        cached(lambda _, text: ran("large") or select(text)).remote(bytes(1 << 20), "n < @settings.high"),
+        cached(lambda _, text: ran("large") or select(text[0])).remote(bytes(1 << 20), ["n < @settings.high"]),
         cached(lambda text: ran("unseen") or select(text)).remote(text),
     ]
     print(*raygo.get(refs))
@@ -138,4 +137,23 @@ def test_a_setting_that_is_none_counts_and_so_does_a_variable_behind_a_function(
         more = f"import os\nSKIP = {skip}\ndef cutoff(): return int(os.environ['CUTOFF'])"
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", "0") + more})
         project.run(script, CUTOFF=cutoff)
+        assert project.out == f"{rows}\n"
+
+
+def test_a_global_counts_that_is_missing_at_first_or_that_another_module_overrides(project):
+    script = """
+    import lib
+    @cached
+    def check(text):
+        try:
+            return lib.select(text)
+        except NameError:
+            return "missing"
+    print(raygo.get(check.remote(raygo.remote(lambda: "n < @HIGH").remote())))
+    """
+    overridden = "HIGH = None\nfrom local import *"
+    for more, high, rows in (("", 5, "missing"), (overridden, 5, 5), (overridden, 50, 50)):
+        module = textwrap.dedent(SELECT).replace("VALUE", "0") + more
+        write(project.folder, {"lib.py": module, "local.py": f"HIGH = {high}"})
+        project.run(script)
         assert project.out == f"{rows}\n"

@@ -33,11 +33,11 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says nothing about pickling
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
-_MAX_TEXT = 1024  # characters of one that a walk lists
+MAX_TEXT = 1024  # characters of one that a walk lists
 _SHORT = 64  # characters or bytes
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
-_MANY = 128
+MANY_ITEMS = 128
 # A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
@@ -107,9 +107,9 @@ class Walk:
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
-        if cls in (tuple, list) and len(value) > _MANY:
+        if cls in (tuple, list) and len(value) > MANY_ITEMS:
             return self._of_plain_data(value) or self._of_table(self._ordered, value)
-        if cls in (set, frozenset) and len(value) > _MANY:
+        if cls in (set, frozenset) and len(value) > MANY_ITEMS:
             return self._of_table(self._unordered, value)
         if cls in (tuple, list):
             kinds = set(map(type, value))
@@ -216,7 +216,7 @@ class Walk:
         return self._ordered("module", [module.__name__.encode()])
 
     def _text(self, text: str) -> str:
-        if len(text) <= _MAX_TEXT and not self._tables:
+        if len(text) <= MAX_TEXT and not self._tables:
             self.texts.add(text)
         return _repeatable.original(text)
 
@@ -271,7 +271,7 @@ class Walk:
     ) -> bytes:
         is_schema = f"{cls.__module__}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
         has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
-        if has_only_fields and len(state) <= _MANY and not is_schema and not self._schemas:
+        if has_only_fields and len(state) <= MANY_ITEMS and not is_schema and not self._schemas:
             return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
         self._schemas += is_schema
         try:
@@ -314,7 +314,7 @@ def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
     layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
     walk = Walk(lambda _ref: None)
     digest = walk._ordered("code", [layout, constants])
-    texts = {each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT}
+    texts = {each for each in code.co_consts if type(each) is str and len(each) <= MAX_TEXT}
     return digest, walk.words.union(code.co_names), walk.texts | texts
 
 

@@ -55,7 +55,7 @@ def surroundings(walk: Reach, variables: tuple[str, ...]) -> dict[str, Any]:
     found: dict[str, Any] = {}
     if variables and _edits.names_any(walk.modules.values(), variables):  # Such results depend on all modules.
         found["whether its modules name env_vars"] = True
-    found |= variables_read(walk)
+    found |= variables_read(walk, os.environ)
     if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
         found["the command line"] = sys.argv[1:]
     if not walk.words.isdisjoint(("getcwd", "cwd")):
@@ -63,13 +63,13 @@ def surroundings(walk: Reach, variables: tuple[str, ...]) -> dict[str, Any]:
     return found | _edited_modules(walk.modules)
 
 
-def variables_read(walk: Reach) -> dict[str, str]:
+def variables_read(walk: Reach, environment: Mapping[str, str]) -> dict[str, str]:
     """Return the environment variables that the code of a walk may read by their names."""
     if walk.words.isdisjoint(READS_VARIABLES):
         return {}
     spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
-    names = sorted(spelled.intersection(os.environ))
-    return {f"${name}": os.environ[name] for name in names if not name.startswith(UNSTEADY_VARIABLES)}
+    names = sorted(spelled.intersection(environment))
+    return {f"${name}": environment[name] for name in names if not name.startswith(UNSTEADY_VARIABLES)}
 
 
 def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:

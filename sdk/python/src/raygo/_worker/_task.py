@@ -192,7 +192,6 @@ class Task(Attempt):
 
     def _call_watched(self) -> None:
         from raygo._worker._cache._call import Call  # other workers start faster without it
-        from raygo._worker._cache._queries import Sent
 
         call = Call(self.cls.memo)
         if self.cls.memo is not None:
@@ -206,8 +205,8 @@ class Task(Attempt):
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
         given = [*enumerate(args), *kwargs.items()] if self._memo else []
-        sent = Sent([value for slot, value in given if slot not in self._ref_slots], self.frame)
-        call.run(function.call, args, kwargs, sent, lambda result: self._return(function, result))
+        by_value = [value for slot, value in given if slot not in self._ref_slots]
+        call.run(function.call, args, kwargs, by_value, lambda result: self._return(function, result))
         if self._memo:
             self._note = call.note(self.id)
 

@@ -28,6 +28,7 @@ _GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
 _STARTS = frozenset(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"))
 _OF_FILES = frozenset(("open", "os.rename", "os.link", "os.symlink", "os.listdir", "os.scandir"))
 _EVENTS = _GLOBS | _STARTS | _OF_FILES | {"pickle.find_class", "compile"}
+_QUERIED = b"__pd_eval_local_"  # what pandas has made of a query's `@` when it compiles the text
 # These modules open code and logs.
 _HOUSEKEEPERS = ("importlib._", "importlib.metadata", "_frozen_importlib", "zipimport")
 _SOURCE_READERS = ("linecache", "tokenize")
@@ -51,8 +52,7 @@ retained: dict[str, Version] = {}
 _unused: dict[Any, dict[str, Version]] = {}
 # The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES, as above.
 imported: dict[str, Version] = {}
-# The user's classes and functions in the pickles among those files, and the globals behind kept results of queries, as
-# in `Use.code`. Up to MAX_FILES.
+# The user's classes and functions in the pickles among those files, as in `Use.code`. Up to MAX_FILES.
 retained_code: set[str] = set()
 # Whether a call that has retained a file has used a relative path.
 has_relative = False
@@ -78,11 +78,11 @@ class Use:
         self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
         self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
-        # The user's importable classes and functions in the pickles that it has loaded, and the globals that only
-        # its queries name, as "module:name".
+        # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
         self._code_in_files: set[str] = set()  # those that it has not got from raygo
-        self.on_compile: Callable[[object, list[FrameType]], None] | None = None  # gets the source and the stack
+        # This gets the names after `@` in each query of pandas, and the stack.
+        self.on_query: Callable[[list[str], list[FrameType]], None] | None = None
         self.has_relative = False
         self.has_subprocess = False
         # What the command lines of its subprocesses may name, apart from programs. Each may be input or output.
@@ -139,7 +139,7 @@ class Use:
 
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
-        retain_code(self._code_in_files)
+        retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
 
     def _note_imported(self, module: str, paths: set[str]) -> bool:
         """Add files to `imported` if a module has only made globals of them, and their times show any change."""
@@ -177,8 +177,9 @@ class Use:
                     self._code_in_files.add(f"{args[0]}:{args[1]}")
             return
         if event == "compile":
-            if self.on_compile:
-                self.on_compile(args[0], _frames_from(frame))
+            if self.on_query:
+                names = re.findall(_QUERIED.decode() + r"(\w+)", args[0].decode(errors="replace"))
+                self.on_query(names, _frames_from(frame))
             return
         if event in _STARTS:
             self.has_subprocess = True
@@ -314,11 +315,6 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
     return frames
 
 
-def retain_code(names: set[str]) -> None:
-    """Add to `retained_code`."""
-    retained_code.update(itertools.islice(names, max(MAX_FILES + 1 - len(retained_code), 0)))
-
-
 def retain(use: Use) -> None:
     """Have every later call depend on the classes and the directory that a worker's setup has used."""
     global has_relative, _problem
@@ -374,6 +370,8 @@ def _install() -> None:
 
 def _hook(event: str, args: tuple[Any, ...]) -> None:
     if event not in _EVENTS:
+        return
+    if event == "compile" and (type(args[0]) is not bytes or _QUERIED not in args[0]):  # as for `ast.literal_eval`
         return
     use = _current
     if use is not None:

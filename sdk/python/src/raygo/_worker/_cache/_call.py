@@ -29,7 +29,7 @@ from raygo._worker._cache._conditions import (
     WORKING_DIR,
     Condition,
 )
-from raygo._worker._cache._queries import Queries, Sent
+from raygo._worker._cache._queries import Queries
 from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
@@ -70,6 +70,7 @@ class Call:
         if memo_class is not None and _FUNCTION not in memo_class:
             memo_class[_FUNCTION] = _Function(memo_class)
         self._function: _Function = _UNCACHED if memo_class is None else memo_class[_FUNCTION]
+        _conditions.note_variables()
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
@@ -95,16 +96,19 @@ class Call:
             use.note_retained(set())
 
     def run(
-        self, function: Callable[..., Any], args: Any, kwargs: Any, sent: Sent, finish: Callable[[Any], None]
+        self, function: Callable[..., Any], args: Any, kwargs: Any, by_value: list[Any], finish: Callable[[Any], None]
     ) -> None:
-        """Call a function, give its result to `finish`, and note what it has used."""
+        """Call a function, give its result to `finish`, and note what it has used.
+
+        `by_value` are those of a cached call's arguments that are no refs.
+        """
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        queries = Queries(use, self._function.parts, sent)
-        use.on_compile = queries.note
+        queries = Queries(use, self._function.parts, by_value)
+        use.on_query = queries.note
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
@@ -117,8 +121,7 @@ class Call:
                 result = function(*args, **kwargs)
                 finish(result)
         finally:
-            use.on_compile = None  # so that no cycle keeps the arguments
-            queries.note_retained()
+            use.on_query = None  # That ends a cycle.
             if is_cached and queries.of_script:
                 self._function.unseen_global = queries.of_script
             if others:  # The call may have made some.
@@ -133,6 +136,7 @@ class Call:
         if is_cached:
             try:
                 use.note_skipped(paths)
+                use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
                 self._refusal = str(error) or repr(error)

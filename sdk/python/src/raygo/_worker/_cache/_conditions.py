@@ -44,6 +44,11 @@ recent = Recent()
 before_setup = SimpleNamespace(variables={}, hook=b"")
 
 
+def note_variables() -> None:
+    """Remember this worker's environment, unless that is done already."""
+    before_setup.variables = before_setup.variables or dict(os.environ)
+
+
 @functools.lru_cache(MAX_FILES)
 def _portable(path: str) -> str:
     for folder in spellings_of_job_folder():
@@ -182,7 +187,11 @@ def _of_names(folder: str) -> object:
 def _of_code(name: str) -> object:
     """A process keeps the code that it has imported, so the first answer holds."""
     walk = Reach(lambda _ref: None)
-    return walk.whole(pkgutil.resolve_name(name)), variables_read(walk)
+    try:
+        value = pkgutil.resolve_name(name)
+    except AttributeError:  # A query may name a global that does not exist.
+        return None
+    return walk.whole(value), variables_read(walk, before_setup.variables)
 
 
 def _of_imported(path: str, read: Version) -> object:
@@ -207,7 +216,7 @@ _STAMPS: dict[str, Callable[[str], object]] = {
     WORKING_DIR: lambda _name: _portable(os.getcwd()),
     PLACE: lambda _name: job_folder(),
     CODE: _of_code,
-    VARIABLE: lambda name: (before_setup.variables or os.environ).get(name),
+    VARIABLE: lambda name: before_setup.variables.get(name),
     HOOK: lambda _name: before_setup.hook,
     IMPORTED: lambda path: _of_imported(path, version(path)),
 }

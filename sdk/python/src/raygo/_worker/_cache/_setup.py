@@ -30,7 +30,7 @@ def watching() -> Iterator[_audit.Use]:
     """Have every later call depend on what is loaded meanwhile."""
     use, before = _audit.Use(), set(sys.modules)
     use.function = watching
-    _conditions.before_setup.variables = _conditions.before_setup.variables or dict(os.environ)
+    _conditions.note_variables()
     with use, _noting_variables():
         _note_hook(use)
         yield use
