@@ -329,3 +329,20 @@ def test_the_text_of_a_literal_names_no_global(project):
     write(project.folder, {"lib.py": module})
     script = "import lib\nraygo.get(cached(lambda: ran('use') or lib.load('db', 'db', 'db')).remote())"
     assert [project.run(script) for _ in range(2)] == [["use"], []]
+
+
+def test_dates_and_numbers_that_look_alike_have_keys_of_their_own(project):
+    script = """
+    import datetime as dt, decimal, uuid
+    noon = dt.datetime(2020, 1, 1, 12)
+    values = [
+        noon, noon.date(), noon.replace(fold=1), noon.replace(microsecond=1), noon.replace(tzinfo=dt.timezone.utc),
+        dt.timedelta(1), decimal.Decimal("1"), decimal.Decimal("1.0"), uuid.UUID(int=1), uuid.UUID(int=2),
+        np.int8(1), np.uint8(1), np.bool_(1), np.float32(1), np.float64(1), np.float64(2), np.timedelta64(1, "s"),
+        np.timedelta64(1, "D"), 1, 1.0,
+    ]
+    show = cached(lambda values: ran("show") or repr(values))
+    assert [raygo.get(show.remote([value])) for value in values] == [repr([value]) for value in values]
+    """
+    assert project.run(script) == ["show"] * 20
+    assert project.run(script) == []

@@ -50,7 +50,7 @@ def test_a_module_s_global_counts_wherever_the_text_comes_from(project):
 @pytest.mark.parametrize(
     "first",
     [
-        "raygo.remote(lambda text: lib.remembered(text)).remote(text)",
+        "cached(lambda text: lib.remembered(text)).remote(text)",
         "cached(lambda text: lib.select(text) + lib.remembered(text)).remote(text)",
     ],
 )
@@ -107,8 +107,8 @@ def test_a_query_that_the_key_covers_needs_no_worker_and_affects_no_other_functi
     script = """
     import types, lib
     settings = types.SimpleNamespace(one=1, high=5)
-    uncached = raygo.remote(lambda text: settings.one * len(lib.rows().query(text)))
-    raygo.get([uncached.remote("n < @settings.high") for _ in range(4)] if os.environ["FIRST"] else [])
+    uncached = raygo.remote(lambda text: settings.one * len(lib.rows().query(text)) + lib.select(text))
+    raygo.get([uncached.remote("n < @settings.high")] if os.environ["FIRST"] else [])
     use = cached(lambda text: ran("use") or lib.select(text))
     print(*raygo.get([use.remote(f"n < @LIMIT + {more}") for more in range(3)]))
     """
@@ -157,3 +157,24 @@ def test_a_global_counts_that_is_missing_at_first_or_that_another_module_overrid
         write(project.folder, {"lib.py": module, "local.py": f"HIGH = {high}"})
         project.run(script)
         assert project.out == f"{rows}\n"
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    ["*TEXTS", "TEXTS", "RULES, RULES[0]", "'n < @LIMIT' + ' ' * 2000"],
+)
+def test_a_text_in_a_table_or_a_long_one_counts_also_for_a_subtask(project, arguments):
+    script = f"""
+    import types, lib
+    TEXTS = [f"n < @LIMIT + {{more}}" for more in range(200)]
+    RULES = [types.SimpleNamespace(text=text) for text in TEXTS]
+    @cached
+    def count(first, *_):
+        rule = first[0] if type(first) is list else first
+        return raygo.get(raygo.remote(lambda text: lib.select(text)).remote(getattr(rule, "text", rule)))
+    print(raygo.get(count.remote({arguments})))
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out == f"{value}\n"

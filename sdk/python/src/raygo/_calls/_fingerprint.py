@@ -33,7 +33,9 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says nothing about pickling
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
-MAX_TEXT = 1024  # characters of one that a walk lists
+_MAX_TEXT = 1024  # characters of one that a walk lists
+_MAX_SEARCHED = 1 << 20  # characters of a longer text, or of a table's, that are searched for `@NAME`
+_AT_NAME = re.compile(r"@(?<!\w@)\w+")  # as in a query of pandas, and not in an e-mail address
 _SHORT = 64  # characters or bytes
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
@@ -47,6 +49,8 @@ _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak
 _DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.table.", "rich.text.", "rich.tree.")
 # These hold a schema of pydantic's, in which a class goes by its name and its address.
 _SCHEMA_CLASSES = ("pydantic_core._pydantic_core.Schema", "pydantic.type_adapter.")
+# The `repr` of these has all their content.
+_PRINTED = ("datetime.date", "datetime.timedelta", "decimal.Decimal", "uuid.UUID")
 _ADDRESS = re.compile(r"(?<=\w):\d{7,}")
 
 
@@ -57,6 +61,11 @@ class IncomparableError(Exception):
 def of_scalars(values: Iterable[Any]) -> bytes:
     """Encode a sequence of None, numbers, text and bytes."""
     return marshal.dumps([_repeatable.original(each) if type(each) is str else each for each in values], _MARSHAL)
+
+
+def at_names(text: str) -> list[str]:
+    """Return each `@NAME` of a text. A walk lists at least these of every text that it meets."""
+    return _AT_NAME.findall(text) if len(text) <= _MAX_SEARCHED and "@" in text else []
 
 
 class Walk:
@@ -92,6 +101,10 @@ class Walk:
             value = self._text(value)
         if type(value) in _FLAT:
             return _hash(b"scalar", marshal.dumps(value, _MARSHAL))
+        cls: Any = type(value)
+        encode = _encoder_of(cls) if type(cls) is type else None  # A metaclass may have no hash.
+        if encode and (encoded := encode(value)):
+            return _hash(b"simple", encoded)
         key = id(value)
         if key in self._done:
             return self._done[key][1]
@@ -165,6 +178,8 @@ class Walk:
             if _repeatable.changes_paths() and any(_repeatable.original(path) != path for path in paths):
                 return b""
             size += sum(map(len, texts)) + sum(map(len, _among(items, kinds, {bytes})))
+            if size <= _MAX_SEARCHED:
+                self.texts.update(at_names(" ".join(texts)))
             nested = _among(items, kinds, _NESTED)
             if not nested:
                 if is_repetitive or size > _MAX_CHARACTERS:
@@ -216,8 +231,10 @@ class Walk:
         return self._ordered("module", [module.__name__.encode()])
 
     def _text(self, text: str) -> str:
-        if len(text) <= MAX_TEXT and not self._tables:
+        if len(text) <= _MAX_TEXT and not self._tables:
             self.texts.add(text)
+        elif "@" in text:
+            self.texts.update(at_names(text))
         return _repeatable.original(text)
 
     def _of_instance(self, value: Any) -> bytes:
@@ -299,6 +316,19 @@ class Walk:
         return content.digest()
 
 
+@functools.lru_cache(1024)
+def _encoder_of(cls: Any) -> Callable[[Any], bytes] | None:
+    """Return a quick way to encode dates and numbers, which come in long lists. It gives no bytes where it fails."""
+    name = f"{cls.__module__}.{cls.__name__}"
+    if name in _PRINTED:
+        return lambda value: repr(value).encode()
+    if name == "datetime.datetime":
+        return lambda value: b"" if value.tzinfo else repr(value).encode()
+    if cls.__module__ == "numpy" and issubclass(cls, (sys.modules["numpy"].number, sys.modules["numpy"].bool_)):
+        return lambda value: f"{name} {value.dtype.str} ".encode() + value.tobytes()
+    return None
+
+
 def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
     digest = hashlib.sha256(b"%d %s" % (len(kind), kind))
     digest.update(data)
@@ -314,7 +344,7 @@ def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
     layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
     walk = Walk(lambda _ref: None)
     digest = walk._ordered("code", [layout, constants])
-    texts = {each for each in code.co_consts if type(each) is str and len(each) <= MAX_TEXT}
+    texts = {each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT}
     return digest, walk.words.union(code.co_names), walk.texts | texts
 
 

@@ -108,7 +108,7 @@ class Call:
         _class_names.of_this_call.clear()
         use.function = function
         queries = Queries(use, self._function.parts, by_value)
-        use.on_query = queries.note
+        use.on_query = queries.note if is_cached else None
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
         session = _session.current()
@@ -122,7 +122,7 @@ class Call:
                 finish(result)
         finally:
             use.on_query = None  # That ends a cycle.
-            if is_cached and queries.of_script:
+            if queries.of_script:
                 self._function.unseen_global = queries.of_script
             if others:  # The call may have made some.
                 named = _paths.that_may_exist(others, folder) | named

@@ -11,25 +11,26 @@ from __future__ import annotations
 
 import functools
 import itertools
-import re
 import sys
 from collections.abc import Collection, Iterable
 from types import FrameType, ModuleType
 from typing import Any
 
 from raygo._calls import _own_code
-from raygo._calls._fingerprint import MANY_ITEMS, MAX_TEXT
+from raygo._calls._fingerprint import MANY_ITEMS, at_names
 from raygo._worker._cache import _audit
 from raygo._worker._cache._conditions import MAX_FILES
 
 _MAX_VALUES = 2000  # of a call's arguments that are searched for texts
+
+_is_own_module = functools.lru_cache(1024)(_own_code.is_own)
 
 # The globals that the keys of this worker's calls have lacked, as "module:name". Beyond MAX_FILES, no more are kept.
 _lacked: set[str] = set()
 
 
 class Queries:
-    """The queries of one call."""
+    """The queries of one cached call."""
 
     def __init__(self, use: _audit.Use, parts: Collection[str], by_value: list[Any]) -> None:
         """`parts` are the names of those of the function's key. `by_value` are the arguments that are no refs."""
@@ -73,24 +74,20 @@ class Queries:
         return is_spelled or is_loaded or (is_passed and not has_pickled_code)
 
 
-def _names_in(values: Iterable[Any]) -> set[str]:
+def _names_in(values: Any) -> set[str]:
     """Return the names after `@` in the texts of some values. A key's walk lists at least these texts."""
     names: set[str] = set()
-    queue = list(values)
+    queue = [values]
     for value in itertools.islice(queue, _MAX_VALUES):
         kind = type(value)
         if kind is str:
-            names.update(re.findall(r"@(\w+)", value) if "@" in value and len(value) <= MAX_TEXT else ())
+            names.update(name[1:] for name in at_names(value))
         elif kind in (list, tuple, dict):
             if len(value) <= MANY_ITEMS:
                 queue += value.values() if kind is dict else value
-        elif kind.__module__ != "builtins" and (kind.__name__.endswith("Namespace") or _is_own_class(kind)):
+        elif kind.__name__.endswith("Namespace") or _is_own_module(kind.__module__):
             queue += _own_code.fields_of(value).values()
     return names
-
-
-def _is_own_class(kind: type) -> bool:
-    return _own_code.is_own(kind.__module__)
 
 
 def _has_module(parts: Iterable[str], module: str) -> bool:
@@ -114,7 +111,7 @@ def _may_count_in_part(value: Any) -> bool:
     """A global that has come in a pickle is in the key, but perhaps only by the attributes that the code reads."""
     if type(value) is ModuleType:
         return _own_code.is_own(value.__name__)
-    return hasattr(value, "__dict__") or _is_own_class(type(value))
+    return hasattr(value, "__dict__") or _is_own_module(type(value).__module__)
 
 
 def _path_of(name: str, scope: dict[str, Any]) -> str:
