@@ -191,7 +191,7 @@ func TestClusterIsOneMachine(t *testing.T) {
 			c.Peer(0).Ask(&ipc.Query{
 				Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING"},
 			}, &rows)
-			return rows.Total == 1 && rows.Rows[0].PeerID == last && rows.Peers.Answered == len(ids)
+			return rows.Total == 1 && !rows.Truncated && rows.Rows[0].PeerID == last && rows.Peers.Answered == len(ids)
 		})
 		out, err := raygo.Cancel(ctx, ref)
 		if err != nil || out != raygo.Stopped {
@@ -244,7 +244,7 @@ func TestCancelOfAJobElsewhere(t *testing.T) {
 	waitFor(t, "both peers say that it failed", func() bool {
 		var rows ipc.Rows[ipc.TaskRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks, Filters: []string{"state=FAILED"}}, &rows)
-		return rows.Total == 1 && rows.Rows[0].PeerID == ids[1]
+		return rows.Total == 1 && !rows.Truncated && rows.Rows[0].PeerID == ids[1]
 	})
 	for i := range ids {
 		var sum ipc.Summary

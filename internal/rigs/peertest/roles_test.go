@@ -410,7 +410,8 @@ func TestTheRoleOfAnInvite(t *testing.T) {
 	waitFor(t, "the task is seen", func() bool {
 		var tasks ipc.Rows[ipc.TaskRow]
 		reader.Ask(t, &ipc.Query{Op: ipc.QueryTasks}, &tasks)
-		return tasks.Total == 1 && tasks.Rows[0].State == "RUNNING"
+		// A task that is placed during the query is counted, and has no row.
+		return tasks.Total == 1 && !tasks.Truncated && tasks.Rows[0].State == "RUNNING"
 	})
 	var report ipc.CancelReport
 	err := reader.Asked(&ipc.Query{Op: ipc.QueryCancel, ID: ref.ID()[:40]}, &report)
