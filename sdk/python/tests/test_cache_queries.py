@@ -178,3 +178,29 @@ def test_a_text_in_a_table_or_a_long_one_counts_also_for_a_subtask(project, argu
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
         project.run(script)
         assert project.out == f"{value}\n"
+
+
+def test_a_cached_instance_of_the_script_s_class_answers_a_query_with_this_run_s_settings(project):
+    script = """
+    class Dataset:
+        def count(self, text): return settings.one * len(rows().query(text))
+    data = cached(lambda: ran("load") or Dataset()).remote()
+    print(raygo.get(cached(lambda data, text: data.count(text)).remote(data, "n < @settings.high")))
+    """
+    for value, calls in ((5, ["load"]), (5, []), (50, ["load"])):
+        assert project.run(SELECT.replace("VALUE", str(value)) + script) == calls
+        assert project.out == f"{value}\n"
+
+
+def test_a_query_counts_among_the_mentions_in_a_table(project):
+    script = """
+    import lib
+    texts = ["n < @LIMIT", *(f"hello @user{number}" for number in range(1000))]
+    first = raygo.remote(lambda select, text: select(text))
+    count = cached(lambda select: raygo.get(first.remote(select, texts[0])))
+    print(raygo.get(count.remote(lib.select)))
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out == f"{value}\n"

@@ -104,6 +104,16 @@ class Key(Reach):
         sent = next((members[name] for members in map(self._members, bases) if name in members), ABSENT)
         return ABSENT if hasattr(type(sent), "__get__") else sent
 
+    def _function(self, function: types.FunctionType) -> Any:
+        """A result may take a method of the script along with its globals, and a later call may give it any query."""
+        scope, uses = function.__globals__, _own_code.uses(function.__code__)
+        is_method = scope.get("__name__") == "__main__" and "." in function.__qualname__
+        if is_method and uses.evaluates_variable and "pandas" in sys.modules:
+            for name in sorted(uses.globals):
+                if type(scope.get(name)) is not types.ModuleType:  # Workers import those anew.
+                    self._global(scope, (name,))
+        return super()._function(function)
+
     def _of_compound(self, value: Any) -> bytes:
         if not issubclass(type(value), ObjectRef) or not value._entry.is_put:  # The peer compares other refs.
             return super()._of_compound(value)

@@ -51,6 +51,7 @@ class Uses(NamedTuple):
     assigned: set[str]  # globals
     imports: list[Import]
     evaluates: bool  # It may give a text to one of _EVALUATORS.
+    evaluates_variable: bool  # It gives one nothing but a local variable, whose text may come from its caller.
 
     @property
     def globals(self) -> set[str]:
@@ -113,11 +114,14 @@ def with_inner(code: CodeType) -> Iterator[CodeType]:
 def uses(code: CodeType) -> Uses:
     """Read from its instructions what some code refers to."""
     chains, assigned, imports, evaluates = set(), set(), [], False
+    evaluates_variable = False
     for steps in map(_instructions, with_inner(code)):
         for index, step in enumerate(steps):
             if step.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL") and step.argval in _EVALUATORS:
                 following = steps[index + 1]
                 evaluates |= "CALL" not in following.opname or following.arg != 0  # Torch's `eval()` takes no text.
+                is_variable = following.opname in ("LOAD_FAST", "LOAD_FAST_BORROW", "LOAD_DEREF")
+                evaluates_variable |= is_variable and "CALL" in steps[index + 2].opname
             if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
                 end = index + 1
                 while steps[end].opname in ("LOAD_ATTR", "LOAD_METHOD"):
@@ -128,7 +132,7 @@ def uses(code: CodeType) -> Uses:
             elif step.opname == "IMPORT_NAME":
                 level, names = steps[index - 2].argval, steps[index - 1].argval
                 imports.append(Import("." * level + step.argval, names or ()))
-    return Uses(sorted(chains), assigned, imports, evaluates)
+    return Uses(sorted(chains), assigned, imports, evaluates, evaluates_variable)
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
