@@ -192,6 +192,22 @@ def test_a_cached_instance_of_the_script_s_class_answers_a_query_with_this_run_s
         assert project.out == f"{value}\n"
 
 
+def test_a_query_to_a_cached_instance_may_name_a_module_of_settings(project):
+    script = """
+    import config
+    class Dataset:
+        def count(self, text):
+            import pandas
+            return config.ONE * len(pandas.DataFrame({"n": range(100)}).query(text))
+    data = cached(lambda: Dataset()).remote()
+    print(raygo.get(cached(lambda data, text: data.count(text)).remote(data, "n < @config.HIGH")))
+    """
+    for value in (5, 50):
+        write(project.folder, {"config.py": f"ONE, HIGH = 1, {value}"})
+        project.run(script)
+        assert project.out == f"{value}\n"
+
+
 def test_a_query_counts_among_the_mentions_in_a_table(project):
     script = """
     import lib

@@ -58,6 +58,8 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of code that `Uses.evaluates`, by id()
+        # The `at_names` of other walks. They are not copied, since a table of tweets has thousands.
+        self.others_at_names: set[frozenset[str]] = set()
         # Globals by the id() of their scope and their name: those that the script's functions take along, and those
         # that travel with a call's arguments.
         self.script_globals: set[tuple[int, str]] = set()
@@ -84,10 +86,14 @@ class Reach(Walk):
         # The names count too, since code may look a setting up by a text.
         return digest + b"".join(ascii(name).encode() + part for name, part in self.parts.items())
 
+    def at_names(self) -> frozenset[str]:
+        """Return the names that follow `@` in the texts that this walk has met."""
+        return frozenset(re.findall(r"@(\w+)", " ".join(self.texts)))
+
     def _globals_in_texts(self) -> None:
-        names = set(re.findall(r"@(\w+)", " ".join(self.texts))) if self.evaluating else set()
+        named = [self.at_names(), *self.others_at_names] if self.evaluating else []
         for scope in self.evaluating.values():
-            for name in sorted(scope.keys() & names):
+            for name in sorted({name for names in named for name in names.intersection(scope)}):
                 # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.
                 if scope.get("__name__") != "__main__" or (id(scope), name) in self.script_globals:
                     self._global_in_text(scope, name)

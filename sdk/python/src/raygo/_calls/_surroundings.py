@@ -12,14 +12,12 @@ from typing import Any, NamedTuple
 
 from raygo._calls._definitions import Reach
 from raygo._calls._fingerprint import IncomparableError
-from raygo._env import _edits, _search
+from raygo._env import _edits
 from raygo._objects._cached import UNSTEADY_VARIABLES
 
 READS_VARIABLES = ("environ", "getenv", "expandvars")
 LISTS_SUBCLASSES = "__subclasses__"
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
-_NAME_IN_TEXT = re.compile(r"(?:@|\$\{?)\w+")  # of a global or of a variable
-_FEW_NAMES = 256  # More are data, such as the mentions in tweets. Each call would pay for them.
 
 
 class Reads(NamedTuple):
@@ -27,30 +25,26 @@ class Reads(NamedTuple):
 
     words: set[str]
     texts: set[str]
+    at_names: set[frozenset[str]]
     evaluating: dict[int, Mapping[str, Any]]
     script_globals: set[tuple[int, str]]
     sent_globals: set[tuple[int, str]]
 
     @classmethod
     def of(cls, walk: Reach) -> Reads:
-        names = set(_NAME_IN_TEXT.findall(" ".join(walk.texts)))
-        texts = walk.texts.intersection(os.environ) | (names if len(names) <= _FEW_NAMES else _that_exist(names))
+        variables = _VARIABLE_IN_TEXT.findall(" ".join(walk.texts))
+        texts = walk.texts.intersection(os.environ).union(f"${name}" for name in variables)
+        at_names = {names for names in (*walk.others_at_names, walk.at_names()) if names}
         words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
-        return cls(words, texts, walk.evaluating, walk.script_globals, walk.sent_globals)
+        return cls(words, texts, at_names, walk.evaluating, walk.script_globals, walk.sent_globals)
 
     def add_to(self, walk: Reach) -> None:
         walk.words |= self.words
         walk.texts |= self.texts
+        walk.others_at_names |= self.at_names
         walk.evaluating |= self.evaluating
         walk.script_globals |= self.script_globals
         walk.sent_globals |= self.sent_globals
-
-
-def _that_exist(names: set[str]) -> set[str]:
-    """Leave out each `@NAME` and `$NAME` that is neither one of the user's globals nor a variable."""
-    modules = sys.modules.copy()
-    known = set(os.environ).union(*(vars(modules[name]) for name in {"__main__", *_search.own_modules(modules)}))
-    return {name for name in names if name.lstrip("@${") in known}
 
 
 def with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:

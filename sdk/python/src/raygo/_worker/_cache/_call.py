@@ -107,7 +107,7 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        queries = Queries(use, self._function.parts, by_value)
+        queries = Queries(use, self._function.parts, by_value, has_refs=len(by_value) < len(args) + len(kwargs))
         use.on_query = queries.note if is_cached else None
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}

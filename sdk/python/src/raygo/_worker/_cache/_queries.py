@@ -32,9 +32,9 @@ _lacked: set[str] = set()
 class Queries:
     """The queries of one cached call."""
 
-    def __init__(self, use: _audit.Use, parts: Collection[str], by_value: list[Any]) -> None:
+    def __init__(self, use: _audit.Use, parts: Collection[str], by_value: list[Any], has_refs: bool) -> None:
         """`parts` are the names of those of the function's key. `by_value` are the arguments that are no refs."""
-        self._use, self._parts = use, parts
+        self._use, self._parts, self._has_refs = use, parts, has_refs
         self._in_arguments = _names_in(by_value)  # before the call can change them
         self._lacked: set[str] = set()
         # An object among the script's globals that the key may lack, or "". A worker cannot compare it by its name.
@@ -67,6 +67,8 @@ class Queries:
         is_spelled = uses.evaluates and name in _names_in(frame.f_code.co_consts)
         is_passed = uses.evaluates and name in self._in_arguments
         if not _is_imported(scope):
+            # The script's class may have come in a task's result, where the driver does not see it.
+            is_passed &= not (self._has_refs and type(scope.get(name)) is ModuleType)
             return is_passed or (is_spelled and name in uses.globals) or not _may_count_in_part(scope.get(name))
         # The driver follows an argument's text only to code that it sees, and not to that of a pickle's classes.
         has_pickled_code = bool(self._use.code or _audit.retained_code)
