@@ -200,7 +200,7 @@ def test_a_query_to_a_cached_instance_may_name_a_module_of_settings(project):
             import pandas
             return config.ONE * len(pandas.DataFrame({"n": range(100)}).query(text))
     data = cached(lambda: Dataset()).remote()
-    print(raygo.get(cached(lambda data, text: data.count(text)).remote(data, "n < @config.HIGH")))
+    print(raygo.get(cached(lambda data, text: raygo.get(data[0]).count(text)).remote([data], "n < @config.HIGH")))
     """
     for value in (5, 50):
         write(project.folder, {"config.py": f"ONE, HIGH = 1, {value}"})

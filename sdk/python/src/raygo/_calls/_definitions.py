@@ -58,8 +58,8 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of code that `Uses.evaluates`, by id()
-        # The `at_names` of other walks. They are not copied, since a table of tweets has thousands.
-        self.others_at_names: set[frozenset[str]] = set()
+        # The `at_names` of other walks, by id(). A table of tweets has thousands, so they are never copied.
+        self.others_at_names: dict[int, frozenset[str]] = {}
         # Globals by the id() of their scope and their name: those that the script's functions take along, and those
         # that travel with a call's arguments.
         self.script_globals: set[tuple[int, str]] = set()
@@ -91,7 +91,7 @@ class Reach(Walk):
         return frozenset(re.findall(r"@(\w+)", " ".join(self.texts)))
 
     def _globals_in_texts(self) -> None:
-        named = [self.at_names(), *self.others_at_names] if self.evaluating else []
+        named = [self.at_names(), *self.others_at_names.values()] if self.evaluating else []
         for scope in self.evaluating.values():
             for name in sorted({name for names in named for name in names.intersection(scope)}):
                 # Workers lack the script's other globals, such as a loop's variable with the name of a parameter.

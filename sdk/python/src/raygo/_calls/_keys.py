@@ -108,7 +108,8 @@ class Key(Reach):
         """A result may take a method of the script along with its globals, and a later call may give it any query."""
         scope, uses = function.__globals__, _own_code.uses(function.__code__)
         is_method = scope.get("__name__") == "__main__" and "." in function.__qualname__
-        if is_method and uses.evaluates_variable and ("pandas" in sys.modules or "pandas" in self.words):
+        has_pandas = any("pandas" in names for names in (sys.modules, self.words, function.__code__.co_names))
+        if is_method and uses.evaluates_variable and has_pandas:
             for name in sorted(uses.globals):
                 if type(scope.get(name)) is not types.ModuleType:  # A worker imports those anew, and compares them.
                     self._global(scope, (name,))
@@ -299,7 +300,7 @@ def _kept(table: dict[Any, _T], key: Hashable, make: Callable[[], _T]) -> _T:
 
 @functools.lru_cache(1)
 def _context_of_puts(_epoch: object) -> Context:
-    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), set(), {}, set(), set()))
+    return Context(tuple(_edits.given_variables({})), Reads(set(), set(), {}, {}, set(), set()))
 
 
 def _of_put(session: Session, ref: ObjectRef[Any], lists_subclasses: bool) -> _Known:

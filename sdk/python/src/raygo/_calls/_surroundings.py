@@ -25,7 +25,7 @@ class Reads(NamedTuple):
 
     words: set[str]
     texts: set[str]
-    at_names: set[frozenset[str]]
+    at_names: dict[int, frozenset[str]]
     evaluating: dict[int, Mapping[str, Any]]
     script_globals: set[tuple[int, str]]
     sent_globals: set[tuple[int, str]]
@@ -34,7 +34,7 @@ class Reads(NamedTuple):
     def of(cls, walk: Reach) -> Reads:
         variables = _VARIABLE_IN_TEXT.findall(" ".join(walk.texts))
         texts = walk.texts.intersection(os.environ).union(f"${name}" for name in variables)
-        at_names = {names for names in (*walk.others_at_names, walk.at_names()) if names}
+        at_names = {id(names): names for names in (*walk.others_at_names.values(), walk.at_names()) if names}
         words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
         return cls(words, texts, at_names, walk.evaluating, walk.script_globals, walk.sent_globals)
 

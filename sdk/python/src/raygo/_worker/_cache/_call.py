@@ -74,10 +74,11 @@ class Call:
         self.use = _audit.Use()
         self._conditions = b""
         self._refusal = self._changed = ""
+        self._has_refs = False  # whether it gets the result of a task, at any depth
 
     def confirm(self, description: bytes) -> bytes:
         """Return the digest of an offer whose conditions hold, or no bytes."""
-        identity, offers = _parse(description)
+        identity, self._has_refs, offers = _parse(description)
         _conditions.recent.begin_call(identity)
         for offer in offers:
             self._changed = _conditions.changed(offer)
@@ -107,7 +108,7 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        queries = Queries(use, self._function.parts, by_value, has_refs=len(by_value) < len(args) + len(kwargs))
+        queries = Queries(use, self._function.parts, by_value, self._has_refs)
         use.on_query = queries.note if is_cached else None
         others: list[str] = []
         named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
@@ -265,12 +266,12 @@ def _named_in(values: list[Any], others: list[str] | None = None) -> dict[str, b
     return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values, others=others)
 
 
-def _parse(description: bytes) -> tuple[bytes, list[bytes]]:
-    """Return what equal calls have in common, and the offers."""
+def _parse(description: bytes) -> tuple[bytes, bool, list[bytes]]:
+    """Return what equal calls have in common, whether the peer has compared refs, and the offers."""
     at = _JOB_ID
     for _text in range(3):
         at += 4 + _wire.U32.unpack_from(description, at)[0]
-    _refs, at = _wire.read_ids(description, at + _DIGEST + 1)
+    refs, at = _wire.read_ids(description, at + _DIGEST + 1)
     identity = bytes(description[: at + _DIGEST])
     at += _DIGEST + 1
     offers = []
@@ -278,4 +279,4 @@ def _parse(description: bytes) -> tuple[bytes, list[bytes]]:
         end = at + 4 + _wire.U32.unpack_from(description, at)[0]
         offers.append(description[at + 4 : end])
         at = end
-    return identity, offers
+    return identity, bool(refs), offers
