@@ -192,6 +192,23 @@ def test_a_cached_instance_of_the_script_s_class_answers_a_query_with_this_run_s
         assert project.out == f"{value}\n"
 
 
+def test_a_cached_instance_has_this_run_s_settings_if_only_another_method_imports_pandas(project):
+    script = """
+    import types
+    settings = types.SimpleNamespace(one=1, high=VALUE)
+    class Dataset:
+        def count(self, text): return settings.one * len(self.table().query(text))
+        def table(self):
+            import pandas
+            return pandas.DataFrame({"n": range(100)})
+    data = cached(lambda: Dataset()).remote()
+    print(raygo.get(cached(lambda data, text: data.count(text)).remote(data, "n < @settings.high")))
+    """
+    for value in (5, 50):
+        project.run(script.replace("VALUE", str(value)))
+        assert project.out == f"{value}\n"
+
+
 def test_a_query_to_a_cached_instance_may_name_a_module_of_settings(project):
     script = """
     import config

@@ -76,6 +76,7 @@ class Key(Reach):
         super().__init__(lambda _ref: None)
         self._session = session
         self._members_sent: dict[type, dict[str, Any]] = {}
+        self._querying: list[types.FunctionType] = []  # the script's methods whose globals are yet to count whole
 
     def unpickle(self, load: Callable[[], _T]) -> _T:
         """Load a value to walk over. The script's classes count as its pickle has them, even if they have changed."""
@@ -105,15 +106,20 @@ class Key(Reach):
         return ABSENT if hasattr(type(sent), "__get__") else sent
 
     def _function(self, function: types.FunctionType) -> Any:
+        is_method = function.__globals__.get("__name__") == "__main__" and "." in function.__qualname__
+        if is_method and _own_code.uses(function.__code__).evaluates_variable:
+            self._querying.append(function)
+        return super()._function(function)
+
+    def _globals_in_texts(self) -> None:
         """A result may take a method of the script along with its globals, and a later call may give it any query."""
-        scope, uses = function.__globals__, _own_code.uses(function.__code__)
-        is_method = scope.get("__name__") == "__main__" and "." in function.__qualname__
-        has_pandas = any("pandas" in names for names in (sys.modules, self.words, function.__code__.co_names))
-        if is_method and uses.evaluates_variable and has_pandas:
-            for name in sorted(uses.globals):
+        super()._globals_in_texts()
+        while self._querying and ("pandas" in sys.modules or "pandas" in self.words):
+            method = self._querying.pop()
+            scope = method.__globals__
+            for name in sorted(_own_code.uses(method.__code__).globals):
                 if type(scope.get(name)) is not types.ModuleType:  # A worker imports those anew, and compares them.
                     self._global(scope, (name,))
-        return super()._function(function)
 
     def _of_compound(self, value: Any) -> bytes:
         if not issubclass(type(value), ObjectRef) or not value._entry.is_put:  # The peer compares other refs.

@@ -18,6 +18,7 @@ from raygo._objects._cached import UNSTEADY_VARIABLES
 READS_VARIABLES = ("environ", "getenv", "expandvars")
 LISTS_SUBCLASSES = "__subclasses__"
 _VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
+_FEW_SETS = 8  # of `at_names`. Each call looks into each, so more are joined.
 
 
 class Reads(NamedTuple):
@@ -34,7 +35,10 @@ class Reads(NamedTuple):
     def of(cls, walk: Reach) -> Reads:
         variables = _VARIABLE_IN_TEXT.findall(" ".join(walk.texts))
         texts = walk.texts.intersection(os.environ).union(f"${name}" for name in variables)
-        at_names = {id(names): names for names in (*walk.others_at_names.values(), walk.at_names()) if names}
+        named = [*walk.others_at_names.values(), walk.at_names()]
+        if len(named) > _FEW_SETS:
+            named = [frozenset().union(*named)]
+        at_names = {id(names): names for names in named if names}
         words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
         return cls(words, texts, at_names, walk.evaluating, walk.script_globals, walk.sent_globals)
 
