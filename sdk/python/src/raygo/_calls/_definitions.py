@@ -58,7 +58,7 @@ class Reach(Walk):
         self._bases: list[type] = []  # the classes whose subclasses were not followed yet
         self._hinted: Hinted | None = None  # follows the hints of functions
         self.evaluating: dict[int, Mapping[str, Any]] = {}  # the globals of code that `Uses.evaluates`, by id()
-        # The `at_names` of other walks, by id(). A table of tweets has thousands, so they are never copied.
+        # The `at_names` of other walks, by id(). Lists of tweets have thousands, so they are never copied.
         self.others_at_names: dict[int, frozenset[str]] = {}
         # Globals by the id() of their scope and their name: those that the script's functions take along, and those
         # that travel with a call's arguments.

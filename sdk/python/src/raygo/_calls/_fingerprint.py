@@ -35,6 +35,7 @@ _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXT = 1024  # characters of one that a walk lists
 _MAX_SEARCHED = 1 << 20  # characters of a longer text, or of a table's, that are searched for `@NAME`
+_MAX_NAMES = 64  # that a walk lists from its tables. More are data, such as the mentions in tweets.
 _AT_NAME = re.compile(r"@(?<!\w@)\w+")  # as in a query of pandas, and not in an e-mail address
 _SHORT = 64  # characters or bytes
 _NESTED = frozenset((tuple, list, dict))
@@ -64,7 +65,7 @@ def of_scalars(values: Iterable[Any]) -> bytes:
 
 
 def at_names(text: str) -> list[str]:
-    """Return each `@NAME` of a text. A walk lists at least these of every text that it meets."""
+    """Return each `@NAME` of a text. A walk lists these, but of its tables only the first few."""
     return _AT_NAME.findall(text) if len(text) <= _MAX_SEARCHED and "@" in text else []
 
 
@@ -77,6 +78,7 @@ class Walk:
         # The names in the code that the walk has met, and the short texts in that code and outside of tables.
         self.words: set[str] = set()
         self.texts: set[str] = set()
+        self._names_in_tables: set[str] = set()
         self._tables = self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
@@ -179,7 +181,7 @@ class Walk:
                 return b""
             size += sum(map(len, texts)) + sum(map(len, _among(items, kinds, {bytes})))
             if size <= _MAX_SEARCHED:
-                self.texts.update(at_names(" ".join(texts)))
+                self._list_names_in_table(" ".join(texts))
             nested = _among(items, kinds, _NESTED)
             if not nested:
                 if is_repetitive or size > _MAX_CHARACTERS:
@@ -231,11 +233,22 @@ class Walk:
         return self._ordered("module", [module.__name__.encode()])
 
     def _text(self, text: str) -> str:
-        if len(text) <= _MAX_TEXT and not self._tables:
+        if self._tables:
+            self._list_names_in_table(text)
+        elif len(text) <= _MAX_TEXT:
             self.texts.add(text)
-        elif "@" in text:
+        else:
             self.texts.update(at_names(text))
         return _repeatable.original(text)
+
+    def _list_names_in_table(self, text: str) -> None:
+        if "@" not in text or len(text) > _MAX_SEARCHED:
+            return
+        for match in _AT_NAME.finditer(text):
+            if len(self._names_in_tables) >= _MAX_NAMES:
+                return
+            self._names_in_tables.add(match[0])
+            self.texts.add(match[0])
 
     def _of_instance(self, value: Any) -> bytes:
         cls = type(value)

@@ -39,7 +39,7 @@ class Reads(NamedTuple):
         if len(named) > _FEW_SETS:
             named = [frozenset().union(*named)]
         at_names = {id(names): names for names in named if names}
-        words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES))
+        words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES, "pandas"))
         return cls(words, texts, at_names, walk.evaluating, walk.script_globals, walk.sent_globals)
 
     def add_to(self, walk: Reach) -> None:
