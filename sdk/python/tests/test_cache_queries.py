@@ -228,10 +228,22 @@ def test_a_query_to_a_cached_instance_may_name_a_module_of_settings(project):
 def test_a_query_counts_among_the_mentions_in_a_table(project):
     script = """
     import lib
-    texts = ["n < @LIMIT", *(f"hello @user{number}" for number in range(1000))]
+    texts = ["n < @LIMIT", *(f"hello @user{number}" for number in range(200))]
     first = raygo.remote(lambda select, text: select(text))
     count = cached(lambda select: raygo.get(first.remote(select, texts[0])))
     print(raygo.get(count.remote(lib.select)))
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out == f"{value}\n"
+
+
+def test_a_rule_counts_that_is_also_in_a_table_with_many_names(project):
+    script = """
+    import types, lib
+    rules = [types.SimpleNamespace(text=f"n < @LIMIT + {more}") for more in range(300)]
+    print(raygo.get(cached(lambda rules, rule: lib.select(rule.text)).remote(rules, rules[0])))
     """
     for value in (5, 50):
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})

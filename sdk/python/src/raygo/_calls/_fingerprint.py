@@ -35,7 +35,7 @@ _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 _MAX_TEXT = 1024  # characters of one that a walk lists
 _MAX_SEARCHED = 1 << 20  # characters of a longer text, or of a table's, that are searched for `@NAME`
-_MAX_NAMES = 64  # that a walk lists from its tables. More are data, such as the mentions in tweets.
+_MAX_ATS = 256  # in a table whose `@NAME`s count. More are data, such as the mentions in tweets.
 _AT_NAME = re.compile(r"@(?<!\w@)\w+")  # as in a query of pandas, and not in an e-mail address
 _SHORT = 64  # characters or bytes
 _NESTED = frozenset((tuple, list, dict))
@@ -65,7 +65,7 @@ def of_scalars(values: Iterable[Any]) -> bytes:
 
 
 def at_names(text: str) -> list[str]:
-    """Return each `@NAME` of a text. A walk lists these, but of its tables only the first few."""
+    """Return each `@NAME` of a text. A walk lists these, except in a table that has many."""
     return _AT_NAME.findall(text) if len(text) <= _MAX_SEARCHED and "@" in text else []
 
 
@@ -78,7 +78,9 @@ class Walk:
         # The names in the code that the walk has met, and the short texts in that code and outside of tables.
         self.words: set[str] = set()
         self.texts: set[str] = set()
-        self._names_in_tables: set[str] = set()
+        # How often the outermost table that the walk is inside of has `@` so far, and the names that follow.
+        self._ats_in_table = 0
+        self._names_in_table: list[str] = []
         self._tables = self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
@@ -123,7 +125,7 @@ class Walk:
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
         if cls in (tuple, list) and len(value) > MANY_ITEMS:
-            return self._of_plain_data(value) or self._of_table(self._ordered, value)
+            return self._of_table(lambda kind, rows: self._of_plain_data(rows) or self._ordered(kind, rows), value)
         if cls in (set, frozenset) and len(value) > MANY_ITEMS:
             return self._of_table(self._unordered, value)
         if cls in (tuple, list):
@@ -164,6 +166,9 @@ class Walk:
             return combine(type(table).__name__, table)
         finally:
             self._tables -= 1
+            if not self._tables:
+                self.texts.update(self._names_in_table if self._ats_in_table <= _MAX_ATS else ())
+                self._ats_in_table, self._names_in_table = 0, []
 
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer.
@@ -242,13 +247,9 @@ class Walk:
         return _repeatable.original(text)
 
     def _list_names_in_table(self, text: str) -> None:
-        if "@" not in text or len(text) > _MAX_SEARCHED:
-            return
-        for match in _AT_NAME.finditer(text):
-            if len(self._names_in_tables) >= _MAX_NAMES:
-                return
-            self._names_in_tables.add(match[0])
-            self.texts.add(match[0])
+        if self._ats_in_table <= _MAX_ATS and "@" in text:
+            self._ats_in_table += text.count("@")
+            self._names_in_table += at_names(text) if self._ats_in_table <= _MAX_ATS else ()
 
     def _of_instance(self, value: Any) -> bytes:
         cls = type(value)
