@@ -239,11 +239,18 @@ def test_a_query_counts_among_the_mentions_in_a_table(project):
         assert project.out == f"{value}\n"
 
 
-def test_a_rule_counts_that_is_also_in_a_table_with_many_names(project):
-    script = """
-    import types, lib
-    rules = [types.SimpleNamespace(text=f"n < @LIMIT + {more}") for more in range(300)]
-    print(raygo.get(cached(lambda rules, rule: lib.select(rule.text)).remote(rules, rules[0])))
+@pytest.mark.parametrize(
+    ("arguments", "text"),
+    [
+        ("collections.defaultdict(list, all=rules), rules[0]", "second.text"),
+        ("{number: rule.text for number, rule in enumerate(rules)}, 0", "first[second]"),
+    ],
+)
+def test_a_rule_counts_that_is_in_a_table_with_many_names(project, arguments, text):
+    script = f"""
+    import collections, types, lib
+    rules = [types.SimpleNamespace(text=f"n < @LIMIT + {{more}}") for more in range(300)]
+    print(raygo.get(cached(lambda first, second: lib.select({text})).remote({arguments})))
     """
     for value in (5, 50):
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})

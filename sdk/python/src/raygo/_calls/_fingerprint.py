@@ -38,6 +38,7 @@ _MAX_SEARCHED = 1 << 20  # characters of a longer text, or of a table's, that ar
 _MAX_ATS = 256  # in a table whose `@NAME`s count. More are data, such as the mentions in tweets.
 _AT_NAME = re.compile(r"@(?<!\w@)\w+")  # as in a query of pandas, and not in an e-mail address
 _SHORT = 64  # characters or bytes
+_ENTERED_ONCE = (type, types.FunctionType, types.ModuleType, ObjectRef)  # A walk numbers these.
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
 MANY_ITEMS = 128
@@ -84,8 +85,9 @@ class Walk:
         self._tables = self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
-        # The objects that have a digest, by id(). They are kept, so that no other gets that id.
-        self._done: dict[int, tuple[object, bytes]] = {}
+        # The objects that have a digest, by id(). They are kept, so that no other gets that id. The flag says that
+        # the walk has met one only inside of tables, and so has not listed its texts.
+        self._done: dict[int, tuple[object, bytes, bool]] = {}
         # The objects that the walk is inside of, by id(), with their depth.
         self._open: dict[int, int] = {}
 
@@ -110,8 +112,9 @@ class Walk:
         if encode and (encoded := encode(value)):
             return _hash(b"simple", encoded)
         key = id(value)
-        if key in self._done:
-            return self._done[key][1]
+        done = self._done.get(key)
+        if done and (self._tables or not done[2]):
+            return done[1]
         if key in self._open:
             return _hash(b"cycle", b"%d" % (len(self._open) - self._open[key]))
         self._open[key] = len(self._open)
@@ -119,13 +122,13 @@ class Walk:
             digest = self._of_compound(value)
         finally:
             del self._open[key]
-        self._done[key] = value, digest
+        self._done[key] = value, digest, self._tables > 0 and not issubclass(cls, _ENTERED_ONCE)
         return digest
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
         if cls in (tuple, list) and len(value) > MANY_ITEMS:
-            return self._of_table(lambda kind, rows: self._of_plain_data(rows) or self._ordered(kind, rows), value)
+            return self._of_table(self._of_rows, value)
         if cls in (set, frozenset) and len(value) > MANY_ITEMS:
             return self._of_table(self._unordered, value)
         if cls in (tuple, list):
@@ -169,6 +172,13 @@ class Walk:
             if not self._tables:
                 self.texts.update(self._names_in_table if self._ats_in_table <= _MAX_ATS else ())
                 self._ats_in_table, self._names_in_table = 0, []
+
+    def _of_rows(self, kind: str, rows: Any) -> bytes:
+        ats = self._ats_in_table
+        if digest := self._of_plain_data(rows):
+            return digest
+        self._ats_in_table = ats  # The same texts come again.
+        return self._ordered(kind, rows)
 
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer.

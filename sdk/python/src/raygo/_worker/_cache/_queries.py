@@ -84,11 +84,9 @@ def _names_in(values: Any) -> set[str]:
         kind = type(value)
         if kind is str:
             names.update(name[1:] for name in at_names(value))
-        elif kind in (list, tuple, set, frozenset) and len(value) > MANY_ITEMS:
-            # A walk enters each object once, and may meet any of these objects in this table first.
-            return set() if value is values else _names_in([each for each in values if type(each) is str])
         elif kind in (list, tuple, dict):
-            queue += itertools.islice(value.values() if kind is dict else value, _MAX_VALUES)
+            if len(value) <= MANY_ITEMS:
+                queue += value.values() if kind is dict else value
         elif kind.__name__.endswith("Namespace") or _is_own_module(kind.__module__):
             queue += _own_code.fields_of(value).values()
     return names
