@@ -229,6 +229,8 @@ func TestMediumArgumentsTravelOnceAndTogether(t *testing.T) {
 			for at, least := range map[string]float64{"second": 0, "third": 1} {
 				from := newStage.Options(s.onlyAt("second")).Remote(ctx)
 				to := newStage.Options(s.onlyAt(at)).Remote(ctx)
+				// An actor that is still starting gets its calls through the owner.
+				got(ctx, s, stageWeigh.Remote(ctx, to, nil))
 				began := time.Now()
 				share := s.traffic("second", func() { got(ctx, s, stageFeed.Remote(ctx, from, to)) })
 				if took := time.Since(began); share > least+0.2 || took > mediumCount*2*latency {
