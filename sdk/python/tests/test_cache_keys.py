@@ -346,3 +346,20 @@ def test_dates_and_numbers_that_look_alike_have_keys_of_their_own(project):
     """
     assert project.run(script) == ["show"] * 20
     assert project.run(script) == []
+
+
+def test_linked_records_in_a_table_may_be_arguments_of_their_own_too(project):
+    script = """
+    class Record:
+        def __init__(self, other): self.other, self.number = other, len(chain)
+    chain = []
+    for _ in range(2000):
+        chain.append(Record(chain[-1] if chain else None))
+    team = []
+    team += [Record(team) for _ in range(200)]
+    for number, member in enumerate(team):
+        member.number = number
+    use = cached(lambda table, some: ran("use"))
+    raygo.get([use.remote(chain, chain[-1]), use.remote(team, set(team[::7]))])
+    """
+    assert [project.run(script) for _ in range(3)] == [["use"] * 2, [], []]

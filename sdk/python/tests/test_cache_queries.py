@@ -161,12 +161,12 @@ def test_a_global_counts_that_is_missing_at_first_or_that_another_module_overrid
 
 @pytest.mark.parametrize(
     "arguments",
-    ["*TEXTS", "TEXTS", "RULES, RULES[0]", "'n < @LIMIT' + ' ' * 2000"],
+    ["*TEXTS", "TEXTS", "RULES, RULES[0]"],
 )
-def test_a_text_in_a_table_or_a_long_one_counts_also_for_a_subtask(project, arguments):
+def test_a_text_in_a_table_among_the_arguments_counts_also_for_a_subtask(project, arguments):
     script = f"""
     import types, lib
-    TEXTS = [f"n < @LIMIT + {{more}}" for more in range(200)]
+    TEXTS = [f"n < @LIMIT + {{more}}" for more in range(300)]
     RULES = [types.SimpleNamespace(text=text) for text in TEXTS]
     @cached
     def count(first, *_):
@@ -229,8 +229,7 @@ def test_a_query_counts_among_the_mentions_in_a_table(project):
     script = """
     import lib
     texts = ["n < @LIMIT", *(f"hello @user{number}" for number in range(200))]
-    first = raygo.remote(lambda select, text: select(text))
-    count = cached(lambda select: raygo.get(first.remote(select, texts[0])))
+    count = cached(lambda select: select(texts[0]))
     print(raygo.get(count.remote(lib.select)))
     """
     for value in (5, 50):
@@ -251,6 +250,19 @@ def test_a_rule_counts_that_is_in_a_table_with_many_names(project, arguments, te
     import collections, types, lib
     rules = [types.SimpleNamespace(text=f"n < @LIMIT + {{more}}") for more in range(300)]
     print(raygo.get(cached(lambda first, second: lib.select({text})).remote({arguments})))
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out == f"{value}\n"
+
+
+def test_a_query_counts_among_very_many_options(project):
+    script = """
+    import argparse, lib
+    options = {f"option{number}": f"user{number}@example.org" for number in range(300)}
+    count = cached(lambda args: lib.select(args.where))
+    print(raygo.get(count.remote(argparse.Namespace(**options, where="n < @LIMIT"))))
     """
     for value in (5, 50):
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})

@@ -33,15 +33,11 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says nothing about pickling
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
-_MAX_TEXT = 1024  # characters of one that a walk lists
-_MAX_SEARCHED = 1 << 20  # characters of a longer text, or of a table's, that are searched for `@NAME`
-_MAX_ATS = 256  # in a table whose `@NAME`s count. More are data, such as the mentions in tweets.
-_AT_NAME = re.compile(r"@(?<!\w@)\w+")  # as in a query of pandas, and not in an e-mail address
+MAX_TEXT = 1024  # characters of one that a walk lists
 _SHORT = 64  # characters or bytes
-_ENTERED_ONCE = (type, types.FunctionType, types.ModuleType, ObjectRef)  # A walk numbers these.
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
-MANY_ITEMS = 128
+_MANY = 128
 # A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
@@ -65,9 +61,9 @@ def of_scalars(values: Iterable[Any]) -> bytes:
     return marshal.dumps([_repeatable.original(each) if type(each) is str else each for each in values], _MARSHAL)
 
 
-def at_names(text: str) -> list[str]:
-    """Return each `@NAME` of a text. A walk lists these, except in a table that has many."""
-    return _AT_NAME.findall(text) if len(text) <= _MAX_SEARCHED and "@" in text else []
+def texts_of(code: types.CodeType) -> set[str]:
+    """Return the texts that a walk lists when it meets some code."""
+    return _read_code(code)[2]
 
 
 class Walk:
@@ -79,15 +75,11 @@ class Walk:
         # The names in the code that the walk has met, and the short texts in that code and outside of tables.
         self.words: set[str] = set()
         self.texts: set[str] = set()
-        # How often the outermost table that the walk is inside of has `@` so far, and the names that follow.
-        self._ats_in_table = 0
-        self._names_in_table: list[str] = []
         self._tables = self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
-        # The objects that have a digest, by id(). They are kept, so that no other gets that id. The flag says that
-        # the walk has met one only inside of tables, and so has not listed its texts.
-        self._done: dict[int, tuple[object, bytes, bool]] = {}
+        # The objects that have a digest, by id(). They are kept, so that no other gets that id.
+        self._done: dict[int, tuple[object, bytes]] = {}
         # The objects that the walk is inside of, by id(), with their depth.
         self._open: dict[int, int] = {}
 
@@ -107,14 +99,12 @@ class Walk:
             value = self._text(value)
         if type(value) in _FLAT:
             return _hash(b"scalar", marshal.dumps(value, _MARSHAL))
-        cls: Any = type(value)
-        encode = _encoder_of(cls) if type(cls) is type else None  # A metaclass may have no hash.
-        if encode and (encoded := encode(value)):
-            return _hash(b"simple", encoded)
         key = id(value)
-        done = self._done.get(key)
-        if done and (self._tables or not done[2]):
-            return done[1]
+        if key in self._done:
+            return self._done[key][1]
+        if encoded := _simple(value):
+            self._done[key] = value, _hash(b"simple", encoded)
+            return self._done[key][1]
         if key in self._open:
             return _hash(b"cycle", b"%d" % (len(self._open) - self._open[key]))
         self._open[key] = len(self._open)
@@ -122,14 +112,14 @@ class Walk:
             digest = self._of_compound(value)
         finally:
             del self._open[key]
-        self._done[key] = value, digest, self._tables > 0 and not issubclass(cls, _ENTERED_ONCE)
+        self._done[key] = value, digest
         return digest
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
-        if cls in (tuple, list) and len(value) > MANY_ITEMS:
-            return self._of_table(self._of_rows, value)
-        if cls in (set, frozenset) and len(value) > MANY_ITEMS:
+        if cls in (tuple, list) and len(value) > _MANY:
+            return self._of_plain_data(value) or self._of_table(self._ordered, value)
+        if cls in (set, frozenset) and len(value) > _MANY:
             return self._of_table(self._unordered, value)
         if cls in (tuple, list):
             kinds = set(map(type, value))
@@ -169,16 +159,6 @@ class Walk:
             return combine(type(table).__name__, table)
         finally:
             self._tables -= 1
-            if not self._tables:
-                self.texts.update(self._names_in_table if self._ats_in_table <= _MAX_ATS else ())
-                self._ats_in_table, self._names_in_table = 0, []
-
-    def _of_rows(self, kind: str, rows: Any) -> bytes:
-        ats = self._ats_in_table
-        if digest := self._of_plain_data(rows):
-            return digest
-        self._ats_in_table = ats  # The same texts come again.
-        return self._ordered(kind, rows)
 
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer.
@@ -195,8 +175,6 @@ class Walk:
             if _repeatable.changes_paths() and any(_repeatable.original(path) != path for path in paths):
                 return b""
             size += sum(map(len, texts)) + sum(map(len, _among(items, kinds, {bytes})))
-            if size <= _MAX_SEARCHED:
-                self._list_names_in_table(" ".join(texts))
             nested = _among(items, kinds, _NESTED)
             if not nested:
                 if is_repetitive or size > _MAX_CHARACTERS:
@@ -214,7 +192,9 @@ class Walk:
         encoded: list[Any] = []
         for part in parts:
             cls = type(part)
-            if cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
+            if done := self._done.get(id(part)):  # A table may have a few dates a million times.
+                encoded.append(done[1:])
+            elif cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
                 encoded.append(self._text(part) if cls is str else part)
             else:
                 encoded.append((self._of(part),))
@@ -248,18 +228,9 @@ class Walk:
         return self._ordered("module", [module.__name__.encode()])
 
     def _text(self, text: str) -> str:
-        if self._tables:
-            self._list_names_in_table(text)
-        elif len(text) <= _MAX_TEXT:
+        if len(text) <= MAX_TEXT and not self._tables:
             self.texts.add(text)
-        else:
-            self.texts.update(at_names(text))
         return _repeatable.original(text)
-
-    def _list_names_in_table(self, text: str) -> None:
-        if self._ats_in_table <= _MAX_ATS and "@" in text:
-            self._ats_in_table += text.count("@")
-            self._names_in_table += at_names(text) if self._ats_in_table <= _MAX_ATS else ()
 
     def _of_instance(self, value: Any) -> bytes:
         cls = type(value)
@@ -312,7 +283,7 @@ class Walk:
     ) -> bytes:
         is_schema = f"{cls.__module__}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
         has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
-        if has_only_fields and len(state) <= MANY_ITEMS and not is_schema and not self._schemas:
+        if has_only_fields and len(state) <= _MANY and not is_schema and not self._schemas:
             return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
         self._schemas += is_schema
         try:
@@ -340,9 +311,15 @@ class Walk:
         return content.digest()
 
 
+def _simple(value: Any) -> bytes:
+    """Encode a date or a number quickly, since those come in long lists. Return no bytes for other values."""
+    cls: Any = type(value)
+    encode = _encoder_of(cls) if type(cls) is type else None  # A metaclass may have no hash.
+    return encode(value) if encode else b""
+
+
 @functools.lru_cache(1024)
 def _encoder_of(cls: Any) -> Callable[[Any], bytes] | None:
-    """Return a quick way to encode dates and numbers, which come in long lists. It gives no bytes where it fails."""
     name = f"{cls.__module__}.{cls.__name__}"
     if name in _PRINTED:
         return lambda value: repr(value).encode()
@@ -368,7 +345,7 @@ def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
     layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
     walk = Walk(lambda _ref: None)
     digest = walk._ordered("code", [layout, constants])
-    texts = {each for each in code.co_consts if type(each) is str and len(each) <= _MAX_TEXT}
+    texts = {each for each in code.co_consts if type(each) is str and len(each) <= MAX_TEXT}
     return digest, walk.words.union(code.co_names), walk.texts | texts
 
 

@@ -10,22 +10,17 @@ that reach the global's module.
 from __future__ import annotations
 
 import functools
-import itertools
 import sys
 from collections.abc import Collection, Iterable
 from types import FrameType, ModuleType
 from typing import Any
 
-from raygo._calls import _own_code
-from raygo._calls._fingerprint import MANY_ITEMS, at_names
+from raygo._calls import _at_names, _own_code
+from raygo._calls._fingerprint import IncomparableError, texts_of
 from raygo._worker._cache import _audit
 from raygo._worker._cache._conditions import MAX_FILES
 
-_MAX_VALUES = 2000  # of a call's arguments that are searched for texts
-
-_is_own_module = functools.lru_cache(1024)(_own_code.is_own)
-
-# The globals that the keys of this worker's calls have lacked, as "module:name". Beyond MAX_FILES, no more are kept.
+# The globals that the keys of this worker's calls have lacked, as "module:name". At MAX_FILES, no result is stored.
 _lacked: set[str] = set()
 
 
@@ -35,7 +30,7 @@ class Queries:
     def __init__(self, use: _audit.Use, parts: Collection[str], by_value: list[Any], has_refs: bool) -> None:
         """`parts` are the names of those of the function's key. `by_value` are the arguments that are no refs."""
         self._use, self._parts, self._has_refs = use, parts, has_refs
-        self._in_arguments = _names_in(by_value)  # before the call can change them
+        self._in_arguments = _at_names.in_arguments(by_value)  # before the call can change them
         self._lacked: set[str] = set()
         # An object among the script's globals that the key may lack, or "". A worker cannot compare it by its name.
         self.of_script = ""
@@ -56,6 +51,10 @@ class Queries:
 
     def to_compare(self) -> set[str]:
         """Return the modules' globals that the result may depend on beyond its key, each as "module:name"."""
+        if len(_lacked) >= MAX_FILES:
+            raise IncomparableError(
+                f"its worker's queries have named {MAX_FILES} globals: name local variables instead"
+            )
         reached = {path for path in _lacked if _has_module(self._parts, path.partition(":")[0])}
         return self._lacked | reached
 
@@ -64,7 +63,7 @@ class Queries:
         module = str(scope.get("__name__"))
         if f"{module}.{name}".removeprefix("__main__.") in self._parts:
             return True
-        is_spelled = uses.evaluates and name in _names_in(frame.f_code.co_consts)
+        is_spelled = uses.evaluates and name in _at_names.in_texts(texts_of(frame.f_code))
         is_passed = uses.evaluates and name in self._in_arguments
         if not _is_imported(scope):
             # The script's class may have come in a task's result, where the driver does not see it.
@@ -74,22 +73,6 @@ class Queries:
         has_pickled_code = bool(self._use.code or _audit.retained_code)
         is_loaded = scope.get(name) is not None and _is_loaded_lazily(module, name)
         return is_spelled or is_loaded or (is_passed and not has_pickled_code)
-
-
-def _names_in(values: Any) -> set[str]:
-    """Return the names after `@` in the texts of some values. A key's walk lists at least these texts."""
-    names: set[str] = set()
-    queue = [values]
-    for value in itertools.islice(queue, _MAX_VALUES):
-        kind = type(value)
-        if kind is str:
-            names.update(name[1:] for name in at_names(value))
-        elif kind in (list, tuple, dict):
-            if len(value) <= MANY_ITEMS:
-                queue += value.values() if kind is dict else value
-        elif kind.__name__.endswith("Namespace") or _is_own_module(kind.__module__):
-            queue += _own_code.fields_of(value).values()
-    return names
 
 
 def _has_module(parts: Iterable[str], module: str) -> bool:
@@ -113,7 +96,7 @@ def _may_count_in_part(value: Any) -> bool:
     """A global that has come in a pickle is in the key, but perhaps only by the attributes that the code reads."""
     if type(value) is ModuleType:
         return _own_code.is_own(value.__name__)
-    return hasattr(value, "__dict__") or _is_own_module(type(value).__module__)
+    return hasattr(value, "__dict__") or _own_code.is_own(type(value).__module__)
 
 
 def _path_of(name: str, scope: dict[str, Any]) -> str:
