@@ -128,7 +128,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer, ran time.Duration) {
 	run.length++
 	run.took += ran
 	cl.timing.records[p].failedAt = cl.pl.step.Now
-	cl.forgetMishaps(t)
+	cl.forgetMishaps(t, cl.timing.records[p])
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true
 		cl.pl.step.Warn(cl.job, "%s fails at peer %s and succeeds at others, so that peer is paused for it",

@@ -68,12 +68,17 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 	return true
 }
 
-// forgetMishaps lets a task that has just failed return to the peers that have no run of failures.
-// Otherwise one mishap at the only healthy peer would leave the task to a broken one.
-func (cl *Class) forgetMishaps(t *ready.Ticket) {
+// forgetMishaps lets a task that has just failed return to the peers that have no run of failures. If it has failed at
+// a suspect peer, a far shorter run is a mishap too. Otherwise one at the only healthy peer would leave the task to a
+// broken one. last is the record of the peer at which it has failed.
+func (cl *Class) forgetMishaps(t *ready.Ticket, last *record) {
 	t.Failures.Peers = slices.DeleteFunc(t.Failures.Peers, func(id string) bool {
 		p := cl.pl.peerOrSelf(id)
-		return p != nil && cl.timing.failuresAt(p) == 0
+		if p == nil {
+			return false
+		}
+		r := cl.timing.records[p]
+		return cl.timing.failuresAt(p) == 0 || last.isSuspect() && r.isBetterThan(last, false)
 	})
 }
 

@@ -168,17 +168,19 @@ func TestNeverMuchWorseThanAPlainQueue(t *testing.T) {
 func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 	const earlierTraits = AllTraits &^ lastingFailures
 	for name, wl := range map[string]*Workload{
-		"a barrier's last load is killed for memory":  DrawWorkload(49, earlierTraits),
-		"a paused peer's earlier tasks succeed":       DrawWorkload(1974, earlierTraits),
-		"a prefetch is slower than the owner guesses": DrawWorkload(3934, earlierTraits),
-		"one short transfer makes a link look slow":   DrawWorkload(477, AllTraits),
-		"a call is killed at the only healthy peer":   DrawWorkload(2117, AllTraits),
-		"a sick peer is paused for only one function": DrawWorkload(3812, AllTraits),
-		"a retry has large inputs":                    DrawWorkload(1798892000436, AllTraits),
-		"a barrier's last rank is ready late":         DrawWorkload(1798890002989, AllTraits),
-		"a peer has none of the recalled tasks":       DrawWorkload(1798891000405, AllTraits),
-		"retries take turns beside a suspect peer":    DrawWorkload(1798921842840, AllTraits),
-		"a call with many retries fails ten times":    DrawWorkload(1798891000548, AllTraits),
+		"a barrier's last load is killed for memory":   DrawWorkload(49, earlierTraits),
+		"a paused peer's earlier tasks succeed":        DrawWorkload(1974, earlierTraits),
+		"a prefetch is slower than the owner guesses":  DrawWorkload(3934, earlierTraits),
+		"one short transfer makes a link look slow":    DrawWorkload(477, AllTraits),
+		"a call is killed at the only healthy peer":    DrawWorkload(2117, AllTraits),
+		"a sick peer is paused for only one function":  DrawWorkload(3812, AllTraits),
+		"a retry has large inputs":                     DrawWorkload(1798892000436, AllTraits),
+		"a barrier's last rank is ready late":          DrawWorkload(1798890002989, AllTraits),
+		"a peer has none of the recalled tasks":        DrawWorkload(1798891000405, AllTraits),
+		"retries take turns beside a suspect peer":     DrawWorkload(1798921842840, AllTraits),
+		"a call with many retries fails ten times":     DrawWorkload(1798891000548, AllTraits),
+		"the only healthy peer's last call has failed": DrawWorkload(1799080004086, AllTraits),
+		"that peer has failed a few calls in a row":    DrawWorkload(1799080001542, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)
