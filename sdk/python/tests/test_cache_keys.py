@@ -363,3 +363,19 @@ def test_linked_records_in_a_table_may_be_arguments_of_their_own_too(project):
     raygo.get([use.remote(chain, chain[-1]), use.remote(team, set(team[::7]))])
     """
     assert [project.run(script) for _ in range(3)] == [["use"] * 2, [], []]
+
+
+def test_settings_that_the_rows_of_a_table_share_still_name_a_file_and_a_variable(project):
+    script = """
+    import ctypes, pathlib, types
+    SETTINGS = types.SimpleNamespace(inputs={"train": pathlib.Path("train.txt")}, variable="SCALE")
+    GRID = [types.SimpleNamespace(seed=seed, settings=SETTINGS) for seed in range(200)]
+    def size(settings):
+        libc = ctypes.CDLL(None)
+        return libc.lseek(libc.open(bytes(settings.inputs["train"]), 0), 0, 2) * int(os.environ[settings.variable])
+    print(raygo.get(cached(lambda: ran("fit") or len(GRID) * size(SETTINGS)).remote()))
+    """
+    for text, scale, calls in (("a", 1, ["fit"]), ("a", 1, []), ("ab", 1, ["fit"]), ("ab", 2, ["fit"])):
+        (project.folder / "train.txt").write_text(text)
+        assert project.run(script, SCALE=str(scale)) == calls
+        assert project.out == f"{200 * len(text) * scale}\n"

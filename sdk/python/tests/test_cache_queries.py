@@ -159,11 +159,8 @@ def test_a_global_counts_that_is_missing_at_first_or_that_another_module_overrid
         assert project.out == f"{rows}\n"
 
 
-@pytest.mark.parametrize(
-    "arguments",
-    ["*TEXTS", "TEXTS", "RULES, RULES[0]"],
-)
-def test_a_text_in_a_table_among_the_arguments_counts_also_for_a_subtask(project, arguments):
+@pytest.mark.parametrize("arguments", ["*TEXTS[:100]", "RULES, RULES[0]"])
+def test_a_text_among_the_arguments_counts_also_for_a_subtask(project, arguments):
     script = f"""
     import types, lib
     TEXTS = [f"n < @LIMIT + {{more}}" for more in range(300)]
@@ -263,6 +260,18 @@ def test_a_query_counts_among_very_many_options(project):
     options = {f"option{number}": f"user{number}@example.org" for number in range(300)}
     count = cached(lambda args: lib.select(args.where))
     print(raygo.get(count.remote(argparse.Namespace(**options, where="n < @LIMIT"))))
+    """
+    for value in (5, 50):
+        write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})
+        project.run(script)
+        assert project.out == f"{value}\n"
+
+
+def test_a_query_counts_beside_very_many_refs(project):
+    script = """
+    import lib
+    refs = [raygo.put(number) for number in range(200)]
+    print(raygo.get(cached(lambda text, *_: lib.select(text)).remote("n < @LIMIT", *refs)))
     """
     for value in (5, 50):
         write(project.folder, {"lib.py": textwrap.dedent(SELECT).replace("VALUE", str(value))})

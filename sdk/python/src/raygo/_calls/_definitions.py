@@ -20,8 +20,8 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from raygo._calls import _at_names, _hints, _own_code, _top_level
-from raygo._calls._fingerprint import IncomparableError, Walk
+from raygo._calls import _hints, _own_code, _top_level
+from raygo._calls._fingerprint import IncomparableError, Walk, at_names
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
 from raygo._objects import _reducers, _values
@@ -88,7 +88,7 @@ class Reach(Walk):
 
     def at_names(self) -> frozenset[str]:
         """Return the names that follow `@` in the texts that this walk has met."""
-        return _at_names.in_texts(self.texts)
+        return at_names(self.texts)
 
     def _globals_in_texts(self) -> None:
         named = [self.at_names(), *self.others_at_names.values()] if self.evaluating else []

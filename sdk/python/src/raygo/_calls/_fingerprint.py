@@ -8,6 +8,7 @@ Importable functions, classes and modules count by name here. `_definitions` fol
 
 from __future__ import annotations
 
+import contextlib
 import copyreg
 import dis
 import functools
@@ -34,10 +35,13 @@ _NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
 MAX_TEXT = 1024  # characters of one that a walk lists
+_AT_NAME = re.compile(r"@(\w+)")
 _SHORT = 64  # characters or bytes
+# These have no texts, or a walk follows them apart from the value that has them.
+_NOT_LISTED = (bytearray, memoryview, pickle.PickleBuffer, type, types.FunctionType, types.ModuleType, ObjectRef)
 _NESTED = frozenset((tuple, list, dict))
 # A list of more items is a table. Its texts are data, and no settings.
-_MANY = 128
+MANY_ITEMS = 128
 # A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
@@ -61,6 +65,11 @@ def of_scalars(values: Iterable[Any]) -> bytes:
     return marshal.dumps([_repeatable.original(each) if type(each) is str else each for each in values], _MARSHAL)
 
 
+def at_names(texts: Iterable[str]) -> frozenset[str]:
+    """Return the names that follow `@`, by which a query of pandas takes a variable."""
+    return frozenset(_AT_NAME.findall(" ".join(texts)))
+
+
 def texts_of(code: types.CodeType) -> set[str]:
     """Return the texts that a walk lists when it meets some code."""
     return _read_code(code)[2]
@@ -76,6 +85,7 @@ class Walk:
         self.words: set[str] = set()
         self.texts: set[str] = set()
         self._tables = self._schemas = 0  # that the walk is inside of
+        self._lister: _Lister | None = None  # There is one once a table may have hidden the texts of an object.
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
         # The objects that have a digest, by id(). They are kept, so that no other gets that id.
@@ -101,6 +111,8 @@ class Walk:
             return _hash(b"scalar", marshal.dumps(value, _MARSHAL))
         key = id(value)
         if key in self._done:
+            if self._lister and not self._tables:
+                self._lister.add(value)
             return self._done[key][1]
         if encoded := _simple(value):
             self._done[key] = value, _hash(b"simple", encoded)
@@ -117,9 +129,9 @@ class Walk:
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
-        if cls in (tuple, list) and len(value) > _MANY:
+        if cls in (tuple, list) and len(value) > MANY_ITEMS:
             return self._of_plain_data(value) or self._of_table(self._ordered, value)
-        if cls in (set, frozenset) and len(value) > _MANY:
+        if cls in (set, frozenset) and len(value) > MANY_ITEMS:
             return self._of_table(self._unordered, value)
         if cls in (tuple, list):
             kinds = set(map(type, value))
@@ -154,6 +166,7 @@ class Walk:
         return self._of_instance(value)
 
     def _of_table(self, combine: Callable[[str, Any], bytes], table: Any) -> bytes:
+        self._lister = self._lister or _Lister(self.texts)
         self._tables += 1
         try:
             return combine(type(table).__name__, table)
@@ -192,7 +205,8 @@ class Walk:
         encoded: list[Any] = []
         for part in parts:
             cls = type(part)
-            if done := self._done.get(id(part)):  # A table may have a few dates a million times.
+            done = self._done.get(id(part)) if self._tables else None  # A few dates may come a million times.
+            if done:
                 encoded.append(done[1:])
             elif cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
                 encoded.append(self._text(part) if cls is str else part)
@@ -283,7 +297,7 @@ class Walk:
     ) -> bytes:
         is_schema = f"{cls.__module__}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
         has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
-        if has_only_fields and len(state) <= _MANY and not is_schema and not self._schemas:
+        if has_only_fields and len(state) <= MANY_ITEMS and not is_schema and not self._schemas:
             return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
         self._schemas += is_schema
         try:
@@ -309,6 +323,42 @@ class Walk:
             for start in range(0, len(array), rows):
                 content.update(array[start : start + rows].tobytes())
         return content.digest()
+
+
+class _Lister(Walk):
+    """Lists the texts of an object that a walk has hashed inside a table, and then meets outside of one.
+
+    So a setting counts even if the rows of a table share it. This hashes nothing large, and does not recurse.
+    """
+
+    def __init__(self, texts: set[str]) -> None:
+        super().__init__(lambda _ref: None)
+        self.texts = texts
+        self._waiting: list[Any] = []
+
+    def add(self, value: Any) -> None:
+        """List the texts of a value."""
+        self._of(value)
+        while self._waiting:
+            with contextlib.suppress(Exception):  # The walk has decided whether the value can be compared.
+                self._of_compound(self._waiting.pop())
+
+    def _of(self, value: Any) -> bytes:
+        cls = type(value)
+        is_table = cls in (tuple, list, set, frozenset) and len(value) > MANY_ITEMS
+        if cls is str:
+            self._text(value)
+        elif not (cls in _FLAT or is_table or issubclass(cls, _NOT_LISTED) or id(value) in self._done):
+            self._done[id(value)] = value, b""
+            if not _simple(value):
+                self._waiting.append(value)
+        return b""
+
+    def _of_tensor(self, tensor: Any) -> bytes:
+        return b""
+
+    def _of_array(self, array: Any) -> bytes:
+        return super()._of_array(array) if array.dtype.hasobject else b""
 
 
 def _simple(value: Any) -> bytes:

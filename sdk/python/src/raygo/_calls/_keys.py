@@ -13,7 +13,7 @@ import weakref
 from collections.abc import Callable, Hashable, Mapping
 from typing import Any, TypeVar
 
-from raygo._calls import _at_names, _own_code
+from raygo._calls import _own_code
 from raygo._calls._data import Data
 from raygo._calls._definitions import Hinted, Reach
 from raygo._calls._fingerprint import IncomparableError
@@ -57,16 +57,13 @@ class Context:
         return Context(self.variables, self.reads._replace(words=self.reads.words | {LISTS_SUBCLASSES}))
 
 
-def of_arguments(
-    session: Session, context: Context, args: tuple[Any, ...], keywords: dict[str, Any]
-) -> tuple[bytes, list[ObjectRef[Any]]]:
+def of_arguments(session: Session, context: Context, arguments: Any) -> tuple[bytes, list[ObjectRef[Any]]]:
     """Return the digest of a call's arguments, and the refs that it does not cover. Raises IncomparableError."""
-    arguments, values = (args, keywords), [*args, *keywords.values()]
-    walk = _Arguments(session, context, values)
+    walk = _Arguments(session, context)
     digest = with_surroundings(walk, arguments, context.variables)
     if LISTS_SUBCLASSES in walk.words and not context.lists_subclasses:
         # The walk may have passed a class before it met that word, and so has the function's.
-        walk = _Arguments(session, context.with_subclasses, values)
+        walk = _Arguments(session, context.with_subclasses)
         of_function = walk.remembered("the function", _Pickled, lambda each: each.unpickle_root(context.pickled))
         digest = of_function + with_surroundings(walk, arguments, context.variables)
     return digest, list(walk.refs)
@@ -260,14 +257,9 @@ class _Put(_Pickled):
 class _Arguments(_Pickled):
     """Follows the arguments of one call. A script's class is remembered together with the hash of its pickle."""
 
-    def __init__(self, session: Session, context: Context, values: list[Any]) -> None:
+    def __init__(self, session: Session, context: Context) -> None:
         super().__init__(session, context)
         self.sent = Sent()
-        self._values = values
-
-    def at_names(self) -> frozenset[str]:
-        """A worker relies on those of `in_arguments`, which the walk may have passed inside a table."""
-        return super().at_names() | _at_names.in_arguments(self._values)
 
     def _of_compound(self, value: Any) -> bytes:
         is_definition = issubclass(type(value), (type, types.FunctionType))

@@ -111,7 +111,7 @@ class Memo:
                 self._context = Context(self._context.variables, self._context.reads, self.pickled)
             keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
             try:
-                of_values, their_refs = of_arguments(session, self._context, args, keywords)
+                of_values, their_refs = of_arguments(session, self._context, (args, keywords))
             except IncomparableError as error:
                 self._warn(f"of an argument: {error}")
                 return None

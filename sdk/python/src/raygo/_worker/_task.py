@@ -204,8 +204,8 @@ class Task(Attempt):
         function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
-        given = [*enumerate(args), *kwargs.items()] if self._memo else []
-        by_value = [value for slot, value in given if slot not in self._ref_slots]
+        given = [enumerate(args), kwargs.items()] if self._memo else []
+        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in given]
         call.run(function.call, args, kwargs, by_value, lambda result: self._return(function, result))
         if self._memo:
             self._note = call.note(self.id)

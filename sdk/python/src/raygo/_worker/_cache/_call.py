@@ -101,7 +101,7 @@ class Call:
     ) -> None:
         """Call a function, give its result to `finish`, and note what it has used.
 
-        `by_value` are those of a cached call's arguments that are no refs.
+        `by_value` has a list of a cached call's positional arguments, and one of the others. None stands for a ref.
         """
         use, is_cached = self.use, self._function is not _UNCACHED
         self._function.note_loaded()

@@ -10,15 +10,21 @@ that reach the global's module.
 from __future__ import annotations
 
 import functools
+import itertools
 import sys
 from collections.abc import Collection, Iterable
 from types import FrameType, ModuleType
 from typing import Any
 
-from raygo._calls import _at_names, _own_code
-from raygo._calls._fingerprint import IncomparableError, texts_of
+from raygo._calls import _own_code
+from raygo._calls._fingerprint import MANY_ITEMS, MAX_TEXT, IncomparableError, at_names, texts_of
+from raygo._objects._values import SCALARS
 from raygo._worker._cache import _audit
 from raygo._worker._cache._conditions import MAX_FILES
+
+_MAX_VALUES = 2000  # of a call's arguments that are searched for texts
+
+_is_own_module = functools.lru_cache(1024)(_own_code.is_own)
 
 # The globals that the keys of this worker's calls have lacked, as "module:name". At MAX_FILES, no result is stored.
 _lacked: set[str] = set()
@@ -28,9 +34,9 @@ class Queries:
     """The queries of one cached call."""
 
     def __init__(self, use: _audit.Use, parts: Collection[str], by_value: list[Any], has_refs: bool) -> None:
-        """`parts` are the names of those of the function's key. `by_value` are the arguments that are no refs."""
+        """`parts` are the names of those of the function's key. `by_value` is that of `Call.run`."""
         self._use, self._parts, self._has_refs = use, parts, has_refs
-        self._in_arguments = _at_names.in_arguments(by_value)  # before the call can change them
+        self._in_arguments = at_names(_texts_in(by_value))  # before the call can change them
         self._lacked: set[str] = set()
         # An object among the script's globals that the key may lack, or "". A worker cannot compare it by its name.
         self.of_script = ""
@@ -63,7 +69,7 @@ class Queries:
         module = str(scope.get("__name__"))
         if f"{module}.{name}".removeprefix("__main__.") in self._parts:
             return True
-        is_spelled = uses.evaluates and name in _at_names.in_texts(texts_of(frame.f_code))
+        is_spelled = uses.evaluates and name in at_names(texts_of(frame.f_code))
         is_passed = uses.evaluates and name in self._in_arguments
         if not _is_imported(scope):
             # The script's class may have come in a task's result, where the driver does not see it.
@@ -73,6 +79,30 @@ class Queries:
         has_pickled_code = bool(self._use.code or _audit.retained_code)
         is_loaded = scope.get(name) is not None and _is_loaded_lazily(module, name)
         return is_spelled or is_loaded or (is_passed and not has_pickled_code)
+
+
+def _texts_in(arguments: list[Any]) -> list[str]:
+    """Return some of the texts that a key's walk lists: short ones, outside of tables."""
+    texts = []
+    queue, seen = list(arguments), set()
+    for value in itertools.islice(queue, _MAX_VALUES):
+        kind = type(value)
+        if kind is str and len(value) <= MAX_TEXT:
+            texts.append(value)
+        elif kind not in SCALARS and id(value) not in seen:
+            seen.add(id(value))
+            parts = _parts_of(value)
+            queue += parts if len(parts) <= MANY_ITEMS else ()
+    return texts
+
+
+def _parts_of(value: Any) -> Collection[Any]:
+    kind = type(value)
+    if kind in (list, tuple, dict):
+        parts: Collection[Any] = value.values() if kind is dict else value
+        return parts
+    has_fields = kind.__name__.endswith("Namespace") or _is_own_module(str(kind.__module__))
+    return _own_code.fields_of(value).values() if has_fields else ()
 
 
 def _has_module(parts: Iterable[str], module: str) -> bool:
