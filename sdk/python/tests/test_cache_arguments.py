@@ -327,3 +327,23 @@ def test_a_file_among_many_addresses_counts(project):
 def test_the_sample_of_a_long_list_has_its_last_item(tmp_path):
     file = str(tmp_path / "input.csv")
     assert file in _paths.named_in(["a word"] * 1000 + [file])
+
+
+@pytest.mark.parametrize("other_files", [0, 200])
+def test_a_word_among_many_may_name_a_folder_that_native_code_reads(project, other_files):
+    script = """
+    import ctypes
+    @cached
+    def size(words):
+        ran("size")
+        libc = ctypes.CDLL(None)
+        return libc.lseek(libc.open(words[-1].encode() + b"/a", 0), 0, 2)
+    print(raygo.get(size.remote([*(f"word {number}" for number in range(20)), "inputs"])))
+    """
+    (project.folder / "inputs").mkdir()
+    for number in range(other_files):
+        (project.folder / f"other{number}").touch()
+    for text, calls in (("a", ["size"]), ("a", []), ("ab", ["size"])):
+        (project.folder / "inputs/a").write_text(text)
+        assert project.run(script) == calls
+        assert project.out == f"{len(text)}\n"

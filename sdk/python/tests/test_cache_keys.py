@@ -379,3 +379,17 @@ def test_settings_that_the_rows_of_a_table_share_still_name_a_file_and_a_variabl
         (project.folder / "train.txt").write_text(text)
         assert project.run(script, SCALE=str(scale)) == calls
         assert project.out == f"{200 * len(text) * scale}\n"
+
+
+def test_a_short_list_in_a_function_with_many_constants_names_a_variable(project):
+    columns = "; ".join(f"names['old{number}'] = 'new{number}'" for number in range(70))
+    script = f"""
+    @cached
+    def load(names):
+        {columns}
+        return [os.environ.get(name) for name in ["REGION", "YEAR", "WAVE"]][1]
+    print(raygo.get(load.remote({{}})))
+    """
+    for year in ("2020", "2021"):
+        project.run(script, YEAR=year)
+        assert project.out == f"{year}\n"

@@ -136,9 +136,7 @@ class Walk:
         if cls in (tuple, list):
             kinds = set(map(type, value))
             if kinds <= _FLAT:
-                if str in kinds:
-                    value = cls(self._text(each) if type(each) is str else each for each in value)
-                return _hash(b"scalars", marshal.dumps(value, _MARSHAL))
+                return self._of_scalars(value, str in kinds)
             return self._ordered(cls.__name__, value)
         if cls in (set, frozenset):
             return self._unordered(cls.__name__, value)
@@ -164,6 +162,13 @@ class Walk:
             content = self._content_of(value)
             return content or _hash(b"ref", b"%d" % self.refs.setdefault(value, len(self.refs)))
         return self._of_instance(value)
+
+    def _of_scalars(self, values: Any, has_texts: bool) -> bytes:
+        if has_texts and _repeatable.changes_paths():
+            values = type(values)(self._text(each) if type(each) is str else each for each in values)
+        elif has_texts and not self._tables:
+            self.texts.update([each for each in values if type(each) is str and len(each) <= MAX_TEXT])
+        return _hash(b"scalars", marshal.dumps(values, _MARSHAL))
 
     def _of_table(self, combine: Callable[[str, Any], bytes], table: Any) -> bytes:
         self._lister = self._lister or _Lister(self.texts)
@@ -326,9 +331,9 @@ class Walk:
 
 
 class _Lister(Walk):
-    """Lists the texts of an object that a walk has hashed inside a table, and then meets outside of one.
+    """Lists the texts of an object that a walk may have hashed inside a table, without recursion.
 
-    So a setting counts even if the rows of a table share it. This hashes nothing large, and does not recurse.
+    So a setting counts even if the rows of a table share it.
     """
 
     def __init__(self, texts: set[str]) -> None:
@@ -352,6 +357,14 @@ class _Lister(Walk):
             self._done[id(value)] = value, b""
             if not _simple(value):
                 self._waiting.append(value)
+        return b""
+
+    def _of_scalars(self, values: Any, has_texts: bool) -> bytes:
+        return self._ordered("", values if has_texts else ())
+
+    def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
+        for part in parts:
+            self._of(part)
         return b""
 
     def _of_tensor(self, tensor: Any) -> bytes:
@@ -395,8 +408,10 @@ def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
     layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
     walk = Walk(lambda _ref: None)
     digest = walk._ordered("code", [layout, constants])
-    texts = {each for each in code.co_consts if type(each) is str and len(each) <= MAX_TEXT}
-    return digest, walk.words.union(code.co_names), walk.texts | texts
+    lister = _Lister(walk.texts)
+    for constant in code.co_consts:  # Those of a long function are no table.
+        lister.add(constant)
+    return digest, walk.words.union(code.co_names), walk.texts
 
 
 def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:

@@ -16,6 +16,7 @@ from raygo._objects import _values
 _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
 _MAX_WORDS = 64  # texts without a slash or an extension that one search returns
+_FEW_TEXTS, _ENTRIES_A_TEXT = 8, 4  # A listing pays from so many texts, up to so many entries for each.
 _MANY, _SAMPLE = 128, 16  # items of a container
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
 _NAME = re.compile(r"\w")
@@ -38,7 +39,8 @@ def named_in(
 ) -> dict[str, bool]:
     """Return the possible paths in a value, and say of each whether it is surely meant as one.
 
-    If there is a list of `others`, it gets the texts beyond the first few, for `that_may_exist`.
+    If there is a list of `others`, it gets those that may be mere words, and all beyond the first few, for
+    `that_may_exist`.
     """
     found: dict[str, bool] = {}
     queue, seen, words = [whole], set(), 0
@@ -48,13 +50,17 @@ def named_in(
         if issubclass(kind, str):
             if len(value) > _MAX_LENGTH:
                 continue
-            if others is not None and len(found) >= _MAX_WORDS and ("." in value or "/" in value):
+            has_dot_or_slash = "." in value or "/" in value
+            if has_dot_or_slash and others is not None and len(found) >= _MAX_WORDS:
                 others.append(value)
-            elif is_likely(value):
+            elif has_dot_or_slash and is_likely(value):
                 found.setdefault(value, " " not in value and len(found) < _MAX_WORDS)
             elif words < _MAX_WORDS and is_possible(value):
                 words += 1
-                found.setdefault(value, False)
+                if others is None:
+                    found.setdefault(value, False)
+                else:
+                    others.append(value)
         elif issubclass(kind, path_class):
             found[os.fspath(value)] = True
         elif kind not in _values.SCALARS and id(value) not in seen:
@@ -65,11 +71,13 @@ def named_in(
 
 def that_may_exist(texts: list[str], folder: str) -> dict[str, bool]:
     """Leave out texts that name nothing in a folder, such as host names. One listing is cheaper than a stat of each."""
-    with contextlib.suppress(OSError), os.scandir(folder) as entries:
-        names = [entry.name.lower() for entry in itertools.islice(entries, len(texts))]  # A Mac ignores case.
-        if len(names) < len(texts):
-            beginnings = {"", ".", "..", *names}
-            texts = [text for text in texts if text.partition("/")[0].lower() in beginnings]
+    if len(texts) >= _FEW_TEXTS:
+        most = _ENTRIES_A_TEXT * len(texts)
+        with contextlib.suppress(OSError), os.scandir(folder) as entries:
+            names = [entry.name.lower() for entry in itertools.islice(entries, most)]  # A Mac ignores case.
+            if len(names) < most:
+                beginnings = {"", ".", "..", *names}
+                texts = [text for text in texts if text.partition("/")[0].lower() in beginnings]
     return dict.fromkeys(filter(is_possible, texts), False)
 
 

@@ -162,7 +162,9 @@ class Call:
                 f"its result has a {_cached.unnamed[0]}, whose class came from another task, or equals an earlier one: "
                 "define that once, at the top level and under its own name"
             )
-        returned = _named_in([result])
+        others: list[str] = []
+        returned = _named_in([result], others)
+        returned = _paths.that_may_exist(others, folder) | returned
         is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
