@@ -329,21 +329,38 @@ def test_the_sample_of_a_long_list_has_its_last_item(tmp_path):
     assert file in _paths.named_in(["a word"] * 1000 + [file])
 
 
-@pytest.mark.parametrize("other_files", [0, 200])
-def test_a_word_among_many_may_name_a_folder_that_native_code_reads(project, other_files):
-    script = """
+@pytest.mark.parametrize(("name", "other_files"), [("inputs", 0), ("inputs_v1.2", 0), ("inputs", 5000)])
+def test_a_word_among_many_may_name_a_folder_that_native_code_reads(project, name, other_files):
+    script = f"""
     import ctypes
     @cached
     def size(words):
         ran("size")
         libc = ctypes.CDLL(None)
         return libc.lseek(libc.open(words[-1].encode() + b"/a", 0), 0, 2)
-    print(raygo.get(size.remote([*(f"word {number}" for number in range(20)), "inputs"])))
+    print(raygo.get(size.remote([*(f"word {{number}}" for number in range(100)), "{name}"])))
     """
-    (project.folder / "inputs").mkdir()
+    (project.folder / name).mkdir()
     for number in range(other_files):
         (project.folder / f"other{number}").touch()
     for text, calls in (("a", ["size"]), ("a", []), ("ab", ["size"])):
-        (project.folder / "inputs/a").write_text(text)
+        (project.folder / name / "a").write_text(text)
         assert project.run(script) == calls
         assert project.out == f"{len(text)}\n"
+
+
+def test_a_word_among_many_may_name_what_its_call_makes_after_the_folder_was_listed(project):
+    script = """
+    import ctypes, time
+    @cached
+    def make(words):
+        ran(words[-1])
+        time.sleep(0.1)
+        if words[-1] != "nothing":
+            ctypes.CDLL(None).creat(words[-1].encode(), 0o644)
+    for name in ("nothing", "first", "second"):
+        raygo.get(make.remote([*(f"word {number}" for number in range(20)), name]))
+    """
+    assert project.run(script) == ["first", "nothing", "second"]
+    (project.folder / "second").unlink()
+    assert project.run(script) == ["second"]

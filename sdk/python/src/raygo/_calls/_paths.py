@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import itertools
 import os
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from raygo._calls import _own_code
@@ -15,8 +14,8 @@ from raygo._objects import _values
 
 _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
-_MAX_WORDS = 64  # texts without a slash or an extension that one search returns
-_FEW_TEXTS, _ENTRIES_A_TEXT = 8, 4  # A listing pays from so many texts, up to so many entries for each.
+_FEW = 64  # texts. Only among the first of a value can one be a sure path.
+_MAX_WORDS = 256  # texts without a dot or a slash. Later ones do not count, since a corpus has the name of any folder.
 _MANY, _SAMPLE = 128, 16  # items of a container
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
 _NAME = re.compile(r"\w")
@@ -34,51 +33,54 @@ def is_likely(text: str) -> bool:
     return is_possible(text) and bool(_LIKELY.search(text))
 
 
-def named_in(
-    whole: Any, parts_of: Callable[[Any], Any] | None = None, others: list[str] | None = None
-) -> dict[str, bool]:
-    """Return the possible paths in a value, and say of each whether it is surely meant as one.
+def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> list[str]:
+    """Return the likely paths in a value, and its first few other texts that could be paths."""
+    found, words = [], 0
+    for name in _names(whole, parts_of or _parts):
+        if not isinstance(name, str) or is_likely(name):
+            found.append(os.fspath(name))
+        elif words < _FEW and is_possible(name):
+            words += 1
+            found.append(name)
+    return list(dict.fromkeys(found))
 
-    If there is a list of `others`, it gets those that may be mere words, and all beyond the first few, for
-    `that_may_exist`.
-    """
-    found: dict[str, bool] = {}
-    queue, seen, words = [whole], set(), 0
+
+def sure_and_others(whole: Any) -> tuple[set[str], set[str]]:
+    """Return the texts in a value that are surely meant as paths, and those that count only if they name something."""
+    sure: set[str] = set()
+    others: set[str] = set()
+    words = 0
+    for name in _names(whole, _parts):
+        is_early = len(sure) + len(others) < _FEW
+        if not isinstance(name, str):
+            sure.add(os.fspath(name))
+        elif name in others or (is_early and not is_possible(name)):
+            continue
+        elif "." not in name and "/" not in name:
+            words += 1
+            if words <= _MAX_WORDS:
+                others.add(name)
+        elif is_early and " " not in name and is_likely(name):
+            sure.add(name)
+        else:
+            others.add(name)
+    return sure, others
+
+
+def _names(whole: Any, parts_of: Callable[[Any], Any]) -> Iterator[str | os.PathLike[str]]:
+    """List the short texts and the `Path`s in a value."""
+    queue, seen = [whole], set()
     path_class = getattr(sys.modules.get("pathlib"), "PurePath", ())
     for value in queue:
         kind = type(value)
         if issubclass(kind, str):
-            if len(value) > _MAX_LENGTH:
-                continue
-            has_dot_or_slash = "." in value or "/" in value
-            if has_dot_or_slash and others is not None and len(found) >= _MAX_WORDS:
-                others.append(value)
-            elif has_dot_or_slash and is_likely(value):
-                found.setdefault(value, " " not in value and len(found) < _MAX_WORDS)
-            elif words < _MAX_WORDS and is_possible(value):
-                words += 1
-                if others is None:
-                    found.setdefault(value, False)
-                else:
-                    others.append(value)
+            if len(value) <= _MAX_LENGTH:
+                yield value
         elif issubclass(kind, path_class):
-            found[os.fspath(value)] = True
+            yield value
         elif kind not in _values.SCALARS and id(value) not in seen:
             seen.add(id(value))
-            queue += itertools.islice((parts_of or _parts)(value), _MAX_VALUES - len(queue))
-    return found
-
-
-def that_may_exist(texts: list[str], folder: str) -> dict[str, bool]:
-    """Leave out texts that name nothing in a folder, such as host names. One listing is cheaper than a stat of each."""
-    if len(texts) >= _FEW_TEXTS:
-        most = _ENTRIES_A_TEXT * len(texts)
-        with contextlib.suppress(OSError), os.scandir(folder) as entries:
-            names = [entry.name.lower() for entry in itertools.islice(entries, most)]  # A Mac ignores case.
-            if len(names) < most:
-                beginnings = {"", ".", "..", *names}
-                texts = [text for text in texts if text.partition("/")[0].lower() in beginnings]
-    return dict.fromkeys(filter(is_possible, texts), False)
+            queue += itertools.islice(parts_of(value), _MAX_VALUES - len(queue))
 
 
 def _may_list_files(container: Any) -> bool:

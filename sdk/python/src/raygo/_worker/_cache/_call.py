@@ -18,7 +18,7 @@ from raygo._env import _edits, _search
 from raygo._objects import _cached, _class_names, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _overrides, _setup
+from raygo._worker._cache import _audit, _conditions, _folders, _listing, _overrides, _setup
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
@@ -110,12 +110,10 @@ class Call:
         use.function = function
         queries = Queries(use, self._function.parts, by_value, self._has_refs)
         use.on_query = queries.note if is_cached else None
-        others: list[str] = []
-        named = _named_in([*args, *kwargs.values()], others) if is_cached else {}
+        sure, others = _paths_in([*args, *kwargs.values()] if is_cached else [])
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
-        if others:
-            named = _paths.that_may_exist(others, folder) | named
+        named = _named(sure, others, folder)
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
@@ -126,10 +124,10 @@ class Call:
             if queries.of_script:
                 self._function.unseen_global = queries.of_script
             if others:  # The call may have made some.
-                named = _paths.that_may_exist(others, folder) | named
+                named |= _named(sure, others, folder)
             paths: set[str] = set()
             if use.read:
-                given = named if is_cached else _named_in([*args, *kwargs.values()])
+                given = named if is_cached else _paths.named_in([*args, *kwargs.values()])
                 paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
                 use.note_retained(paths)
             _audit.note_hits()
@@ -162,16 +160,15 @@ class Call:
                 f"its result has a {_cached.unnamed[0]}, whose class came from another task, or equals an earlier one: "
                 "define that once, at the top level and under its own name"
             )
-        others: list[str] = []
-        returned = _named_in([result], others)
-        returned = _paths.that_may_exist(others, folder) | returned
+        returned = _named(*_paths_in([result]), folder)
         is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
         blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
         blocks += _imported_block(len(_audit.imported)) + _setup.describe()
         has_relative = use.has_relative
-        settings = [name for name in function.settings if os.path.normpath(os.path.join(folder, name)) not in markers]
+        settings = _listing.that_may_exist(function.settings, folder)
+        settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
         for name in sorted({*named, *returned, *settings}):
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
@@ -264,8 +261,13 @@ def _working_dir() -> str:
     return "/"
 
 
-def _named_in(values: list[Any], others: list[str] | None = None) -> dict[str, bool]:
-    return {} if _NO_PATHS.issuperset(map(type, values)) else _paths.named_in(values, others=others)
+def _paths_in(values: list[Any]) -> tuple[set[str], set[str]]:
+    return (set(), set()) if _NO_PATHS.issuperset(map(type, values)) else _paths.sure_and_others(values)
+
+
+def _named(sure: set[str], others: set[str], folder: str) -> dict[str, bool]:
+    """Return the texts that may be paths now, and say of each whether it is surely meant as one."""
+    return dict.fromkeys(_listing.that_may_exist(others, folder) if others else (), False) | dict.fromkeys(sure, True)
 
 
 def _parse(description: bytes) -> tuple[bytes, bool, list[bytes]]:

@@ -21,6 +21,11 @@ _FINE_TICK, _COARSE_TICK = 2e7, 2e9  # nanoseconds, on file systems with and wit
 _large_outputs: set[str] = set()
 
 
+def is_settled(modified: int) -> bool:
+    """Say whether a further change would surely give a folder another time than this, in nanoseconds."""
+    return time.time_ns() - modified > (_FINE_TICK if modified % 10**9 else _COARSE_TICK)
+
+
 class Outputs:
     """The files that this process has seen in a folder that one function fills."""
 
@@ -49,8 +54,7 @@ class Outputs:
             modified = os.stat(self._folder).st_mtime_ns
             if modified == self._modified:
                 return set()
-            tick = _FINE_TICK if modified % 10**9 else _COARSE_TICK
-            self._modified = modified if time.time_ns() - modified > tick else None
+            self._modified = modified if is_settled(modified) else None
             self._names = set(os.listdir(self._folder))
         except OSError:
             self._names = set()
