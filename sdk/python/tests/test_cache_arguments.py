@@ -364,3 +364,18 @@ def test_a_word_among_many_may_name_what_its_call_makes_after_the_folder_was_lis
     assert project.run(script) == ["first", "nothing", "second"]
     (project.folder / "second").unlink()
     assert project.run(script) == ["second"]
+
+
+@pytest.mark.parametrize(
+    "names",
+    ["[*(f'column{n}' for n in range(100)), 'extra.txt']", "[f'my days/{n}.csv' for n in range(90)]"],
+)
+def test_a_missing_file_that_an_argument_names_counts_behind_many_texts(project, names):
+    script = f"""
+    print(raygo.get(cached(lambda names: ran("look") or os.path.exists(names[-1])).remote({names})))
+    """
+    (project.folder / "my days").mkdir()
+    assert [project.run(script) for _ in range(2)] == [["look"], []]
+    write(project.folder, {"extra.txt": "", "my days/89.csv": ""})
+    assert project.run(script) == ["look"]
+    assert project.out == "True\n"

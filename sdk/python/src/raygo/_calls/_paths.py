@@ -14,7 +14,7 @@ from raygo._objects import _values
 
 _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
-_FEW = 64  # texts. Only among the first of a value can one be a sure path.
+_FEW = 64  # texts of a value that are taken as sure paths, or that `named_in` returns as possible ones
 _MAX_WORDS = 256  # texts without a dot or a slash. Later ones do not count, since a corpus has the name of any folder.
 _MANY, _SAMPLE = 128, 16  # items of a container
 _LIKELY = re.compile(r"/|\.[A-Za-z]\w{0,11}$")
@@ -30,7 +30,7 @@ def is_possible(text: str) -> bool:
 
 def is_likely(text: str) -> bool:
     """Say whether a text has a slash or an extension, as most paths have."""
-    return is_possible(text) and bool(_LIKELY.search(text))
+    return ("." in text or "/" in text) and is_possible(text) and bool(_LIKELY.search(text))
 
 
 def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> list[str]:
@@ -49,22 +49,18 @@ def sure_and_others(whole: Any) -> tuple[set[str], set[str]]:
     """Return the texts in a value that are surely meant as paths, and those that count only if they name something."""
     sure: set[str] = set()
     others: set[str] = set()
-    words = 0
+    words: set[str] = set()
     for name in _names(whole, _parts):
-        is_early = len(sure) + len(others) < _FEW
         if not isinstance(name, str):
             sure.add(os.fspath(name))
-        elif name in others or (is_early and not is_possible(name)):
-            continue
         elif "." not in name and "/" not in name:
-            words += 1
-            if words <= _MAX_WORDS:
-                others.add(name)
-        elif is_early and " " not in name and is_likely(name):
+            if len(words) < _MAX_WORDS:
+                words.add(name)
+        elif len(sure) < _FEW and " " not in name and is_likely(name):
             sure.add(name)
         else:
             others.add(name)
-    return sure, others
+    return sure, others | words
 
 
 def _names(whole: Any, parts_of: Callable[[Any], Any]) -> Iterator[str | os.PathLike[str]]:

@@ -119,7 +119,7 @@ class Use:
         outputs = self._overwritten | self.appended
         return {path: version for path, version in self.read.items() if path not in outputs}
 
-    def note_retained(self, named: set[str]) -> None:
+    def note_retained(self, named: Callable[[], set[str]]) -> None:
         """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
         global has_relative
         for stack, paths in self._stacks.values():
@@ -133,7 +133,7 @@ class Use:
             tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
             for table in tables:
                 for path in paths - self._overwritten:
-                    if len(table) <= MAX_FILES and (path not in named or max(len(table), len(retained)) < _FEW):
+                    if len(table) <= MAX_FILES and (max(len(table), len(retained)) < _FEW or path not in named()):
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 

@@ -9,7 +9,7 @@ import itertools
 import operator
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from raygo._calls import _paths
@@ -94,7 +94,7 @@ class Call:
             with use:
                 return loader()
         finally:
-            use.note_retained(set())
+            use.note_retained(set)
 
     def run(
         self, function: Callable[..., Any], args: Any, kwargs: Any, by_value: list[Any], finish: Callable[[Any], None]
@@ -125,11 +125,12 @@ class Call:
                 self._function.unseen_global = queries.of_script
             if others:  # The call may have made some.
                 named |= _named(sure, others, folder)
-            paths: set[str] = set()
-            if use.read:
-                given = named if is_cached else _paths.named_in([*args, *kwargs.values()])
-                paths = {os.path.normpath(os.path.join(folder, name)) for name in given}
-                use.note_retained(paths)
+            paths = _in_folder(folder, named) if use.read else set()
+            if use.read and is_cached:
+                use.note_retained(lambda: paths)
+            elif use.read:  # Few tasks need this search.
+                values = [*args, *kwargs.values()]
+                use.note_retained(functools.cache(lambda: _in_folder(folder, _paths.named_in(values))))
             _audit.note_hits()
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
@@ -180,7 +181,7 @@ class Call:
                 blocks += _folders.describe(path, before.get(name) or _folders.missing(path), use)
             elif is_one_path and returned.get(name) and os.path.isdir(path):
                 blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
-            elif named.get(name) or os.path.isfile(path):
+            elif named.get(name) or os.path.isfile(path) or (name in named and _is_in_a_folder(name, path)):
                 wanted.add((FILE, path))
             else:
                 continue
@@ -253,6 +254,15 @@ def _is_marker(path: str, working_dir: str) -> bool:
     """Say whether a written file is empty and away from the program's output, as a lock or a sign of life is."""
     version = _conditions.version(path)
     return version is not None and version[0] == 0 and not path.startswith(os.path.join(working_dir, ""))
+
+
+def _in_folder(folder: str, names: Iterable[str]) -> set[str]:
+    return {os.path.normpath(os.path.join(folder, name)) for name in names}
+
+
+def _is_in_a_folder(name: str, path: str) -> bool:
+    """Say whether a text begins with a folder that exists, and so names a file even if that is missing."""
+    return bool(os.path.dirname(name).strip("/")) and os.path.isdir(os.path.dirname(path))
 
 
 def _working_dir() -> str:

@@ -11,16 +11,26 @@ from raygo._calls._paths import is_possible
 from raygo._worker._cache._folders import is_settled
 
 _FEW_TEXTS = 8  # Fewer are not worth a listing.
-_ENTRIES_A_TEXT = 16  # Listing so many takes about as long as looking for one text.
+_ENTRIES_A_TEXT = 4  # Listing so many takes about as long as looking for one text.
 _MAX_ENTRIES = 100_000  # A larger folder is not listed.
 
 
 def that_may_exist(texts: Collection[str], folder: str) -> list[str]:
     """Leave out the texts that surely name nothing, if they are taken as paths from a folder."""
     names = _listing_of(folder).names(len(texts)) if len(texts) >= _FEW_TEXTS else None
-    if names is not None:
-        texts = [text for text in texts if text.partition("/")[0].lower() in names]
-    return list(filter(is_possible, texts))
+    if names is None:
+        found = [text for text in texts if _exists(f"{folder}/{text.partition('/')[0]}")]
+    else:
+        found = [text for text in texts if text.partition("/")[0].lower() in names]
+    return list(filter(is_possible, found))
+
+
+def _exists(path: str) -> bool:
+    """This is `os.path.exists` without the cost of an exception for each word."""
+    try:
+        return os.access(path, os.F_OK)
+    except ValueError:
+        return False
 
 
 class _Listing:
