@@ -368,10 +368,15 @@ def test_a_word_among_many_may_name_what_its_call_makes_after_the_folder_was_lis
 
 @pytest.mark.parametrize(
     "names",
-    ["[*(f'column{n}' for n in range(100)), 'extra.txt']", "[f'my days/{n}.csv' for n in range(90)]"],
+    [
+        "[*(f'column{n}' for n in range(100)), 'extra.txt']",
+        "[*(pathlib.Path(f'part{n}') for n in range(100)), 'extra.txt']",
+        "[f'my days/{n}.csv' for n in range(90)]",
+    ],
 )
 def test_a_missing_file_that_an_argument_names_counts_behind_many_texts(project, names):
     script = f"""
+    import pathlib
     print(raygo.get(cached(lambda names: ran("look") or os.path.exists(names[-1])).remote({names})))
     """
     (project.folder / "my days").mkdir()
@@ -379,3 +384,9 @@ def test_a_missing_file_that_an_argument_names_counts_behind_many_texts(project,
     write(project.folder, {"extra.txt": "", "my days/89.csv": ""})
     assert project.run(script) == ["look"]
     assert project.out == "True\n"
+
+
+def test_very_many_keys_that_begin_like_a_local_folder_are_no_files(project):
+    script = "raygo.get(cached(lambda keys: ran('count')).remote([f'images/{n}.jpg' for n in range(12_000)]))"
+    (project.folder / "images").mkdir()
+    assert [project.run(script) for _ in range(2)] == [["count"], []]

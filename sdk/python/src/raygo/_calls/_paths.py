@@ -47,12 +47,13 @@ def named_in(whole: Any, parts_of: Callable[[Any], Any] | None = None) -> list[s
 
 def sure_and_others(whole: Any) -> tuple[set[str], set[str]]:
     """Return the texts in a value that are surely meant as paths, and those that count only if they name something."""
+    paths: set[str] = set()
     sure: set[str] = set()
     others: set[str] = set()
     words: set[str] = set()
     for name in _names(whole, _parts):
         if not isinstance(name, str):
-            sure.add(os.fspath(name))
+            paths.add(os.fspath(name))
         elif "." not in name and "/" not in name:
             if len(words) < _MAX_WORDS:
                 words.add(name)
@@ -60,7 +61,7 @@ def sure_and_others(whole: Any) -> tuple[set[str], set[str]]:
             sure.add(name)
         else:
             others.add(name)
-    return sure, others | words
+    return paths | sure, others | words
 
 
 def _names(whole: Any, parts_of: Callable[[Any], Any]) -> Iterator[str | os.PathLike[str]]:

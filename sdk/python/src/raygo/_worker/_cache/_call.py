@@ -34,6 +34,7 @@ from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
+_MAX_MISSING = 256  # More names of missing files are data, such as the keys of a bucket.
 _NO_PATHS = SCALARS - {str}
 _FUNCTION = -1  # the key under which a worker keeps its _Function in a MemoClass
 
@@ -181,7 +182,9 @@ class Call:
                 blocks += _folders.describe(path, before.get(name) or _folders.missing(path), use)
             elif is_one_path and returned.get(name) and os.path.isdir(path):
                 blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
-            elif named.get(name) or os.path.isfile(path) or (name in named and _is_in_a_folder(name, path)):
+            elif named.get(name) or os.path.isfile(path):
+                wanted.add((FILE, path))
+            elif name in named and len(named) <= _MAX_MISSING and _is_in_a_folder(name, path):
                 wanted.add((FILE, path))
             else:
                 continue
