@@ -372,6 +372,7 @@ def test_a_word_among_many_may_name_what_its_call_makes_after_the_folder_was_lis
         "[*(f'column{n}' for n in range(100)), 'extra.txt']",
         "[*(pathlib.Path(f'part{n}') for n in range(100)), 'extra.txt']",
         "[f'my days/{n}.csv' for n in range(90)]",
+        "[*(f'/blog/post-{n}' for n in range(300)), 'my days/89.csv']",
     ],
 )
 def test_a_missing_file_that_an_argument_names_counts_behind_many_texts(project, names):

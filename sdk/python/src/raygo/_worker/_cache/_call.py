@@ -171,6 +171,7 @@ class Call:
         has_relative = use.has_relative
         settings = _listing.that_may_exist(function.settings, folder)
         settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
+        missing: dict[str, str] = {}  # each such argument with its whole path
         for name in sorted({*named, *returned, *settings}):
             path = os.path.normpath(os.path.join(folder, name))
             # What an earlier call has appended to may be the input of this one.
@@ -184,11 +185,14 @@ class Call:
                 blocks += _folders.describe(path, _folders.Before(os.stat(path).st_mtime_ns, None), use)
             elif named.get(name) or os.path.isfile(path):
                 wanted.add((FILE, path))
-            elif name in named and len(named) <= _MAX_MISSING and _is_in_a_folder(name, path):
-                wanted.add((FILE, path))
             else:
+                if name in named and len(missing) <= _MAX_MISSING and _is_in_a_folder(name, path):
+                    missing[name] = path
                 continue
             has_relative |= not os.path.isabs(name)
+        if len(missing) <= _MAX_MISSING:
+            wanted |= {(FILE, path) for path in missing.values()}
+            has_relative |= not all(map(os.path.isabs, missing))
         if function.needs_all_modules or _names_variable(len(sys.modules)):
             blocks += _modules_block()
         if any(map(_conditions.is_in_job, returned)):
