@@ -7,6 +7,7 @@ from peers import write
 from test_cache import Project
 
 from raygo._calls import _paths
+from raygo._worker._cache import _listing
 
 
 @pytest.fixture
@@ -391,3 +392,9 @@ def test_very_many_keys_that_begin_like_a_local_folder_are_no_files(project):
     script = "raygo.get(cached(lambda keys: ran('count')).remote([f'images/{n}.jpg' for n in range(12_000)]))"
     (project.folder / "images").mkdir()
     assert [project.run(script) for _ in range(2)] == [["count"], []]
+
+
+def test_only_the_absolute_paths_that_begin_with_an_entry_of_the_root_may_exist(tmp_path):
+    for count in (1, 100):  # Many are looked up in a listing.
+        routes = [f"/no-such-product/{number}" for number in range(count)]
+        assert _listing.that_may_exist([*routes, f"{tmp_path}/new"], str(tmp_path)) == [f"{tmp_path}/new"]

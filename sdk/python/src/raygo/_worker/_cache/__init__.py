@@ -6,7 +6,7 @@ _retained    tells whether a call keeps the content of a file for later ones
 _setup       notes what a worker loads before its first call
 _overrides   finds the settings that the driver has changed in a module
 _queries     finds the globals that a query of pandas names
-_listing     tells which texts may name something in the working directory
+_listing     tells which texts may name a file or a folder
 _folders     describes a folder among the arguments
 _recent      lets quick calls share one look at many files
 _conditions  describes files, and compares them with a description

@@ -1,4 +1,4 @@
-"""Tells which of many texts may name something in the working directory. Most are words, and a stat of each is slow."""
+"""Tells which of many texts may name a file or a folder. Most are words or URLs, and a stat of each is slow."""
 
 from __future__ import annotations
 
@@ -17,12 +17,18 @@ _MAX_ENTRIES = 100_000  # A larger folder is not listed.
 
 def that_may_exist(texts: Collection[str], folder: str) -> list[str]:
     """Leave out the texts that surely name nothing, if they are taken as paths from a folder."""
+    found = _in_folder([text for text in texts if text[:1] != "/"], folder)
+    found += ["/" + rest for rest in _in_folder([text[1:] for text in texts if text[:1] == "/"], "/")]
+    return list(filter(is_possible, found))
+
+
+def _in_folder(texts: list[str], folder: str) -> list[str]:
+    """Keep the relative paths whose first part may be an entry of a folder."""
     names = _listing_of(folder).names(len(texts)) if len(texts) >= _FEW_TEXTS else None
     if names is None:
-        found = [text for text in texts if _exists(f"{folder}/{text.partition('/')[0]}")]
-    else:
-        found = [text for text in texts if text.partition("/")[0].lower() in names]
-    return list(filter(is_possible, found))
+        prefix = os.path.join(folder, "")
+        return [text for text in texts if _exists(prefix + text.partition("/")[0])]
+    return [text for text in texts if text.partition("/")[0].lower() in names]
 
 
 def _exists(path: str) -> bool:
@@ -67,4 +73,4 @@ class _Listing:
         return self._names
 
 
-_listing_of = functools.lru_cache(1)(_Listing)
+_listing_of = functools.lru_cache(2)(_Listing)  # the working directory and the root
