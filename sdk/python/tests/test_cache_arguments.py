@@ -396,5 +396,15 @@ def test_very_many_keys_that_begin_like_a_local_folder_are_no_files(project):
 
 def test_only_the_absolute_paths_that_begin_with_an_entry_of_the_root_may_exist(tmp_path):
     for count in (1, 100):  # Many are looked up in a listing.
-        routes = [f"/no-such-product/{number}" for number in range(count)]
+        routes = [f"{'/' * (1 + number % 2)}no-such-product/{number}" for number in range(count)]
         assert _listing.that_may_exist([*routes, f"{tmp_path}/new"], str(tmp_path)) == [f"{tmp_path}/new"]
+
+
+def test_the_search_for_paths_runs_no_code_of_a_subclass_of_str(project):
+    script = """
+    class Request(str):
+        __hash__ = __contains__ = __len__ = __getitem__ = startswith = None
+    print(raygo.get(cached(lambda line: ran("route") or line.split()[1]).remote(Request("GET /index.html"))))
+    """
+    assert [project.run(script) for _ in range(2)] == [["route"], []]
+    assert project.out == "/index.html\n"

@@ -71,8 +71,8 @@ def _names(whole: Any, parts_of: Callable[[Any], Any]) -> Iterator[str | os.Path
     for value in queue:
         kind = type(value)
         if issubclass(kind, str):
-            if len(value) <= _MAX_LENGTH:
-                yield value
+            if str.__len__(value) <= _MAX_LENGTH:
+                yield str.__str__(value)  # A subclass may give its operators another meaning.
         elif issubclass(kind, path_class):
             yield value
         elif kind not in _values.SCALARS and id(value) not in seen:

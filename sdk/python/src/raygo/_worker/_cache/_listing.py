@@ -17,18 +17,22 @@ _MAX_ENTRIES = 100_000  # A larger folder is not listed.
 
 def that_may_exist(texts: Collection[str], folder: str) -> list[str]:
     """Leave out the texts that surely name nothing, if they are taken as paths from a folder."""
-    found = _in_folder([text for text in texts if text[:1] != "/"], folder)
-    found += ["/" + rest for rest in _in_folder([text[1:] for text in texts if text[:1] == "/"], "/")]
+    found = _in_folder([text for text in texts if not text.startswith("/")], folder)
+    found += _in_folder([text for text in texts if text.startswith("/")], "/")
     return list(filter(is_possible, found))
 
 
 def _in_folder(texts: list[str], folder: str) -> list[str]:
-    """Keep the relative paths whose first part may be an entry of a folder."""
+    """Keep the paths whose first part may be an entry of a folder."""
     names = _listing_of(folder).names(len(texts)) if len(texts) >= _FEW_TEXTS else None
     if names is None:
         prefix = os.path.join(folder, "")
-        return [text for text in texts if _exists(prefix + text.partition("/")[0])]
-    return [text for text in texts if text.partition("/")[0].lower() in names]
+        return [text for text in texts if _exists(prefix + _first_part(text))]
+    return [text for text in texts if _first_part(text).lower() in names]
+
+
+def _first_part(path: str) -> str:
+    return path.lstrip("/").partition("/")[0]
 
 
 def _exists(path: str) -> bool:
