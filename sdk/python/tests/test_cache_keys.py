@@ -339,12 +339,13 @@ def test_dates_and_numbers_that_look_alike_have_keys_of_their_own(project):
         noon, noon.date(), noon.replace(fold=1), noon.replace(microsecond=1), noon.replace(tzinfo=dt.timezone.utc),
         dt.timedelta(1), decimal.Decimal("1"), decimal.Decimal("1.0"), uuid.UUID(int=1), uuid.UUID(int=2),
         np.int8(1), np.uint8(1), np.bool_(1), np.float32(1), np.float64(1), np.float64(2), np.timedelta64(1, "s"),
-        np.timedelta64(1, "D"), 1, 1.0,
+        np.timedelta64(1, "D"), 1, 1.0, "1", np.str_("1"), np.str_("2"), np.str_(""), np.bytes_(b"1"),
+        np.datetime64(1, "s"), np.datetime64(1, "D"), range(1), range(2), slice(1), slice(1, None),
     ]
     show = cached(lambda values: ran("show") or repr(values))
     assert [raygo.get(show.remote([value])) for value in values] == [repr([value]) for value in values]
     """
-    assert project.run(script) == ["show"] * 20
+    assert project.run(script) == ["show"] * 31
     assert project.run(script) == []
 
 

@@ -53,6 +53,7 @@ _DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.tab
 _SCHEMA_CLASSES = ("pydantic_core._pydantic_core.Schema", "pydantic.type_adapter.")
 # The `repr` of these has all their content.
 _PRINTED = ("datetime.date", "datetime.timedelta", "decimal.Decimal", "uuid.UUID")
+_OF_NUMPY = ("number", "bool_", "character", "datetime64")  # The type and the bytes of these scalars have it too.
 _ADDRESS = re.compile(r"(?<=\w):\d{7,}")
 
 
@@ -304,6 +305,9 @@ class Walk:
         has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
         if has_only_fields and len(state) <= MANY_ITEMS and not is_schema and not self._schemas:
             return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
+        has_only_arguments = state is None and not items and not pairs  # as an enum's member does
+        if has_only_arguments and len(arguments) <= MANY_ITEMS and not is_schema:
+            return self._ordered("made", [cls, make, *arguments])
         self._schemas += is_schema
         try:
             return self._ordered("object", [cls, make, arguments, state, list(items or ()), list(pairs or ())])
@@ -375,7 +379,7 @@ class _Lister(Walk):
 
 
 def _simple(value: Any) -> bytes:
-    """Encode a date or a number quickly, since those come in long lists. Return no bytes for other values."""
+    """Encode a date or a scalar quickly, since those come in long lists. Return no bytes for other values."""
     cls: Any = type(value)
     encode = _encoder_of(cls) if type(cls) is type else None  # A metaclass may have no hash.
     return encode(value) if encode else b""
@@ -388,7 +392,7 @@ def _encoder_of(cls: Any) -> Callable[[Any], bytes] | None:
         return lambda value: repr(value).encode()
     if name == "datetime.datetime":
         return lambda value: b"" if value.tzinfo else repr(value).encode()
-    if cls.__module__ == "numpy" and issubclass(cls, (sys.modules["numpy"].number, sys.modules["numpy"].bool_)):
+    if cls.__module__ == "numpy" and issubclass(cls, tuple(getattr(sys.modules["numpy"], each) for each in _OF_NUMPY)):
         return lambda value: f"{name} {value.dtype.str} ".encode() + value.tobytes()
     return None
 
