@@ -394,3 +394,26 @@ def test_a_short_list_in_a_function_with_many_constants_names_a_variable(project
     for year in ("2020", "2021"):
         project.run(script, YEAR=year)
         assert project.out == f"{year}\n"
+
+
+def test_the_attributes_of_an_enum_s_members_count(project):
+    module = """
+    import enum, functools, os
+    class Model(enum.Enum):
+        SMALL = "small", PRICE
+        def __new__(cls, value, price):
+            member = object.__new__(cls)
+            member._value_, member.price = value, price
+            return member
+        @functools.cached_property
+        def session(self): return os.getpid()
+    """
+    script = """
+    from models import Model
+    Model.SMALL.session
+    print(raygo.get(cached(lambda model: ran("cost") or model.price).remote(Model.SMALL)))
+    """
+    for price, calls in ((1, ["cost"]), (1, []), (20, ["cost"])):
+        write(project.folder, {"models.py": textwrap.dedent(module).replace("PRICE", str(price))})
+        assert project.run(script) == calls
+        assert project.out == f"{price}\n"

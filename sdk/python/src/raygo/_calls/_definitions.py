@@ -313,7 +313,8 @@ class Reach(Walk):
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
-        declared = self._setting([order, slots, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
+        fields = _fields(cls) + (_attributes_of_members(cls) if is_imported else [])
+        declared = self._setting([order, slots, fields]), self._with_quoted(scope, _hints.of_class(cls))
         return type(cls), cls.__bases__, sorted(members.items()), declared
 
 
@@ -450,6 +451,17 @@ def _is_simple(kind: type) -> bool:
     if kind in _values.SCALARS or issubclass(kind, (type, types.FunctionType, range, complex)):
         return True
     return str(kind.__module__).partition(".")[0] in _OF_VALUES or _own_code.is_own(kind.__module__)
+
+
+def _attributes_of_members(cls: type) -> list[Any]:
+    """List what an enum has given its members, as in its `__new__`. Their pickles have only their values."""
+    members: Any = cls.__members__ if isinstance(cls, enum.EnumMeta) else {}
+    return [
+        (label, name, value)
+        for label, member in members.items()
+        for name, value in _own_code.fields_of(member).items()
+        if not _is_special(name) and type(inspect.getattr_static(cls, name, None)) is not functools.cached_property
+    ]
 
 
 def _fields(cls: Any) -> list[Any]:

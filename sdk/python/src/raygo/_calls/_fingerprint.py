@@ -89,8 +89,9 @@ class Walk:
         self._lister: _Lister | None = None  # There is one once a table may have hidden the texts of an object.
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
-        # The objects that have a digest, by id(). They are kept, so that no other gets that id.
-        self._done: dict[int, tuple[object, bytes]] = {}
+        # The objects that have a digest, by id(). They are kept, so that no other gets that id. Each digest is
+        # in a tuple, as `_ordered` needs it.
+        self._done: dict[int, tuple[object, tuple[bytes]]] = {}
         # The objects that the walk is inside of, by id(), with their depth.
         self._open: dict[int, int] = {}
 
@@ -114,10 +115,11 @@ class Walk:
         if key in self._done:
             if self._lister and not self._tables:
                 self._lister.add(value)
-            return self._done[key][1]
+            return self._done[key][1][0]
         if encoded := _simple(value):
-            self._done[key] = value, _hash(b"simple", encoded)
-            return self._done[key][1]
+            digest = _hash(b"simple", encoded)
+            self._done[key] = value, (digest,)
+            return digest
         if key in self._open:
             return _hash(b"cycle", b"%d" % (len(self._open) - self._open[key]))
         self._open[key] = len(self._open)
@@ -125,7 +127,7 @@ class Walk:
             digest = self._of_compound(value)
         finally:
             del self._open[key]
-        self._done[key] = value, digest
+        self._done[key] = value, (digest,)
         return digest
 
     def _of_compound(self, value: Any) -> bytes:
@@ -209,12 +211,14 @@ class Walk:
     def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         """Short scalars stand for themselves, which saves most of the hashes."""
         encoded: list[Any] = []
+        met = self._done if self._tables else {}
         for part in parts:
+            done = met.get(id(part))
+            if done:  # A table may have a few dates or labels a million times.
+                encoded.append(done[1])
+                continue
             cls = type(part)
-            done = self._done.get(id(part)) if self._tables else None  # A few dates may come a million times.
-            if done:
-                encoded.append(done[1:])
-            elif cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
+            if cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
                 encoded.append(self._text(part) if cls is str else part)
             else:
                 encoded.append((self._of(part),))
@@ -358,7 +362,7 @@ class _Lister(Walk):
         if cls is str:
             self._text(value)
         elif not (cls in _FLAT or is_table or issubclass(cls, _NOT_LISTED) or id(value) in self._done):
-            self._done[id(value)] = value, b""
+            self._done[id(value)] = value, (b"",)
             if not _simple(value):
                 self._waiting.append(value)
         return b""
