@@ -403,17 +403,43 @@ def test_the_attributes_of_an_enum_s_members_count(project):
         SMALL = "small", PRICE
         def __new__(cls, value, price):
             member = object.__new__(cls)
-            member._value_, member.price = value, price
+            member._value_, member.price, member._pid = value, price, None
             return member
         @functools.cached_property
         def session(self): return os.getpid()
+        @property
+        def pid(self):
+            self._pid = self._pid or os.getpid()
+            return self._pid
+    class Unit(float, enum.Enum):
+        MILE = "mi", PRICE
+        def __new__(cls, symbol, factor):
+            member = float.__new__(cls, factor)
+            member._value_ = symbol
+            return member
     """
     script = """
-    from models import Model
-    Model.SMALL.session
+    from models import Model, Unit
+    Model.SMALL.session, Model.SMALL.pid
     print(raygo.get(cached(lambda model: ran("cost") or model.price).remote(Model.SMALL)))
+    print(raygo.get(cached(lambda unit: ran("length") or int(unit * 1)).remote(Unit.MILE)))
     """
-    for price, calls in ((1, ["cost"]), (1, []), (20, ["cost"])):
+    for price, calls in ((1, ["cost", "length"]), (1, []), (20, ["cost", "length"])):
         write(project.folder, {"models.py": textwrap.dedent(module).replace("PRICE", str(price))})
         assert project.run(script) == calls
-        assert project.out == f"{price}\n"
+        assert project.out.split() == [str(price)] * 2
+
+
+def test_a_table_that_a_method_of_a_result_fills_in_does_not_repeat_its_call(project):
+    module = """
+    _STOP = {}
+    class Language:
+        def stop_words(self): return _STOP.setdefault("en", ["the", "a"])
+    """
+    script = """
+    import languages
+    language = cached(lambda: ran("make") or languages.Language()).remote()
+    raygo.get(cached(lambda language: ran("count") or len(language.stop_words())).remote(language))
+    """
+    write(project.folder, {"languages.py": textwrap.dedent(module)})
+    assert [project.run(script) for _ in range(2)] == [["count", "make"], []]

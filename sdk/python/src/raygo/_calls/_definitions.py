@@ -453,15 +453,19 @@ def _is_simple(kind: type) -> bool:
     return str(kind.__module__).partition(".")[0] in _OF_VALUES or _own_code.is_own(kind.__module__)
 
 
-def _attributes_of_members(cls: type) -> list[Any]:
-    """List what an enum has given its members, as in its `__new__`. Their pickles have only their values."""
-    members: Any = cls.__members__ if isinstance(cls, enum.EnumMeta) else {}
-    return [
-        (label, name, value)
-        for label, member in members.items()
-        for name, value in _own_code.fields_of(member).items()
-        if not _is_special(name) and type(inspect.getattr_static(cls, name, None)) is not functools.cached_property
-    ]
+def _attributes_of_members(cls: Any) -> list[Any]:
+    """List what an enum's own `__new__` has kept out of its members' values, apart from what its methods fill in."""
+    new = getattr(cls, "__new_member__", None) if isinstance(cls, enum.EnumMeta) else None
+    if not isinstance(new, types.FunctionType) or not _own_code.is_own(new.__module__):
+        return []
+    filled_in = _own_code.filled_in_later(cls)
+    found = []
+    for label, member in cls.__members__.items():
+        fields = _own_code.fields_of(member)
+        names = [name for name in fields if name not in filled_in and (name == "__doc__" or not _is_special(name))]
+        as_scalar = cls._member_type_.__repr__(member) if cls._member_type_ in _values.SCALARS else None
+        found.append((label, as_scalar, {name: fields[name] for name in names}))
+    return found
 
 
 def _fields(cls: Any) -> list[Any]:

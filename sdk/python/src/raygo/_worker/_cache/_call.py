@@ -115,6 +115,9 @@ class Call:
         session = _session.current()
         folder, mark = _working_dir(), session.mark()
         named = _named(sure, others, folder)
+        for name in use.code if is_cached else ():  # A later run's worker looks before a call has filled in any global.
+            with contextlib.suppress(Exception):  # `_describe` reports that.
+                _conditions.stamp(CODE, name)
         before = {name: _folders.before_call(os.path.normpath(os.path.join(folder, name)), use) for name in named}
         try:
             with use:
