@@ -405,14 +405,16 @@ def test_the_attributes_of_an_enum_s_members_count(project):
             member = object.__new__(cls)
             member._value_, member.price, member._pid = value, price, None
             return member
+        def apply(self, order): order.price = self.price
         @functools.cached_property
         def session(self): return os.getpid()
         @property
         def pid(self):
             self._pid = self._pid or os.getpid()
             return self._pid
+    FACTOR = PRICE
     class Unit(float, enum.Enum):
-        MILE = "mi", PRICE
+        MILE = "mi", FACTOR
         def __new__(cls, symbol, factor):
             member = float.__new__(cls, factor)
             member._value_ = symbol

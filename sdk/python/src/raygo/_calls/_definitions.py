@@ -218,6 +218,12 @@ class Reach(Walk):
         for imported in _top_level.imports(module, version):
             self._setup(imported)
 
+    def _definitions_of_members(self, cls: type) -> None:
+        """An enum's constructor may keep data out of the members' values. Their attributes may be filled in later."""
+        module = cls.__module__
+        code = _top_level.assignments_in(module, cls.__name__, _top_level.version(module))
+        self._add(f"the members of {cls.__qualname__}", lambda: self._effects([code], vars(sys.modules[module])))
+
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
         """A value that cannot be compared, such as a connection, matters only to the functions that use it."""
         for code in effects:
@@ -310,17 +316,21 @@ class Reach(Walk):
         members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
+        if is_imported and _is_enum_with_constructor(cls):
+            self._definitions_of_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
-        fields = _fields(cls) + (_attributes_of_members(cls) if is_imported else [])
-        declared = self._setting([order, slots, fields]), self._with_quoted(scope, _hints.of_class(cls))
+        declared = self._setting([order, slots, _fields(cls)]), self._with_quoted(scope, _hints.of_class(cls))
         return type(cls), cls.__bases__, sorted(members.items()), declared
 
 
 class _WithoutSetup(Reach):
     def _setup(self, module: str) -> None:
         """The top levels of modules do not count."""
+
+    def _definitions_of_members(self, cls: type) -> None:
+        """Nor do the statements in a class."""
 
 
 class Hinted(_WithoutSetup):
@@ -410,6 +420,11 @@ def _is_made_for_user(cls: type) -> bool:
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
 
 
+def _is_enum_with_constructor(cls: type) -> bool:
+    bases = (base for base in cls.__mro__ if _own_code.is_own(base.__module__))
+    return isinstance(cls, enum.EnumMeta) and any(vars(base).keys() & {"__new_member__", "__init__"} for base in bases)
+
+
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
     """Say whether a global that a function assigns is like `_model = None`. Each worker then makes its own value."""
     module = str(scope.get("__name__"))
@@ -451,21 +466,6 @@ def _is_simple(kind: type) -> bool:
     if kind in _values.SCALARS or issubclass(kind, (type, types.FunctionType, range, complex)):
         return True
     return str(kind.__module__).partition(".")[0] in _OF_VALUES or _own_code.is_own(kind.__module__)
-
-
-def _attributes_of_members(cls: Any) -> list[Any]:
-    """List what an enum's own `__new__` has kept out of its members' values, apart from what its methods fill in."""
-    new = getattr(cls, "__new_member__", None) if isinstance(cls, enum.EnumMeta) else None
-    if not isinstance(new, types.FunctionType) or not _own_code.is_own(new.__module__):
-        return []
-    filled_in = _own_code.filled_in_later(cls)
-    found = []
-    for label, member in cls.__members__.items():
-        fields = _own_code.fields_of(member)
-        names = [name for name in fields if name not in filled_in and (name == "__doc__" or not _is_special(name))]
-        as_scalar = cls._member_type_.__repr__(member) if cls._member_type_ in _values.SCALARS else None
-        found.append((label, as_scalar, {name: fields[name] for name in names}))
-    return found
 
 
 def _fields(cls: Any) -> list[Any]:

@@ -13,7 +13,7 @@ import importlib.util
 import itertools
 import sys
 from collections.abc import Iterator
-from types import CellType, CodeType, FunctionType, MethodType
+from types import CellType, CodeType, MethodType
 from typing import Any, NamedTuple
 
 from raygo._env import _search
@@ -32,7 +32,6 @@ WRAPPED: dict[type, tuple[str, ...]] = {
     functools.partialmethod: ("func",),
     CACHED: ("__wrapped__",),
 }
-_CONSTRUCTORS = ("__new__", "__init__", "__new_member__", "_new_member_")  # An enum renames its `__new__`.
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
 _EVALUATORS = ("query", "eval")
 
@@ -97,20 +96,6 @@ def fields_of(value: Any) -> dict[str, Any]:
                     with contextlib.suppress(AttributeError):
                         fields[name] = member.__get__(value)
     return fields
-
-
-def filled_in_later(cls: type) -> set[str]:
-    """Return the attributes that a class's methods and properties assign, other than its constructors."""
-    names = set()
-    for base in (each for each in cls.__mro__ if is_own(each.__module__)):
-        for name, member in vars(base).items():
-            if type(member) is functools.cached_property:
-                names.add(name)
-            inner = (getattr(member, attribute) for attribute in WRAPPED.get(type(member), ()))
-            for function in () if name in _CONSTRUCTORS else (member, *inner):
-                steps = _instructions(function.__code__) if type(function) is FunctionType else ()
-                names.update(step.argval for step in steps if step.opname == "STORE_ATTR")
-    return names
 
 
 def _instructions(code: CodeType) -> list[dis.Instruction]:

@@ -106,6 +106,15 @@ def effects(module: str, _version: int) -> list[CodeType]:
     return codes
 
 
+@functools.lru_cache(1024)
+def assignments_in(module: str, cls: str, _version: int) -> CodeType:
+    """Compile the assignments in the body of each class of this name. `_version` is as for `effects`."""
+    nodes = (node for statement in statements(module) for node in ast.walk(statement))
+    bodies = [node.body for node in nodes if isinstance(node, ast.ClassDef) and node.name == cls]
+    lines = [ast.unparse(statement) for body in bodies for statement in body if _targets(statement)]
+    return compile("\n".join(lines), module, "exec", dont_inherit=True)
+
+
 def _is_effect(node: ast.AST, scope: dict[str, object]) -> bool:
     if _fills_own_value(node, scope):
         return False
