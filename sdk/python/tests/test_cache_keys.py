@@ -400,7 +400,8 @@ def test_the_attributes_of_an_enum_s_members_count(project):
     module = """
     import enum, functools, os
     class Model(enum.Enum):
-        SMALL = "small", PRICE
+        if os.name == "posix":
+            SMALL = "small", PRICE
         def __new__(cls, value, price):
             member = object.__new__(cls)
             member._value_, member.price, member._pid = value, price, None

@@ -220,9 +220,10 @@ class Reach(Walk):
 
     def _definitions_of_members(self, cls: type) -> None:
         """An enum's constructor may keep data out of the members' values. Their attributes may be filled in later."""
-        module = cls.__module__
-        code = _top_level.assignments_in(module, cls.__name__, _top_level.version(module))
-        self._add(f"the members of {cls.__qualname__}", lambda: self._effects([code], vars(sys.modules[module])))
+        code = _top_level.definition_of(cls.__module__, cls.__name__)
+        self._add(f"the members of {cls.__qualname__}", lambda: code)
+        for chain in _own_code.uses(code).chains:
+            self._global(vars(sys.modules[cls.__module__]), chain)
 
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
         """A value that cannot be compared, such as a connection, matters only to the functions that use it."""
