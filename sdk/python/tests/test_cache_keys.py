@@ -414,12 +414,13 @@ def test_the_attributes_of_an_enum_s_members_count(project):
             self._pid = self._pid or os.getpid()
             return self._pid
     FACTOR = PRICE
-    class Unit(float, enum.Enum):
-        MILE = "mi", FACTOR
+    class Factor(float):
         def __new__(cls, symbol, factor):
             member = float.__new__(cls, factor)
             member._value_ = symbol
             return member
+    class Unit(Factor, enum.Enum):
+        MILE = "mi", FACTOR
     """
     script = """
     from models import Model, Unit
@@ -446,3 +447,17 @@ def test_a_table_that_a_method_of_a_result_fills_in_does_not_repeat_its_call(pro
     """
     write(project.folder, {"languages.py": textwrap.dedent(module)})
     assert [project.run(script) for _ in range(2)] == [["count", "make"], []]
+
+
+def test_an_enum_whose_values_have_all_its_data_depends_on_no_other_setting(project):
+    module = """
+    import enum
+    CONFIG = {"price": 1, "title": "TITLE"}
+    class Plan(enum.Enum):
+        PRO = "pro", CONFIG["price"]
+        def __init__(self, label, price): self.price = price
+    """
+    script = "import plans; raygo.get(cached(lambda plan: ran('cost')).remote(plans.Plan.PRO))"
+    for title, calls in (("one", ["cost"]), ("other", [])):
+        write(project.folder, {"plans.py": textwrap.dedent(module).replace("TITLE", title)})
+        assert project.run(script) == calls

@@ -8,6 +8,7 @@ stops at installed packages.
 from __future__ import annotations
 
 import contextlib
+import dis
 import enum
 import functools
 import hashlib
@@ -317,7 +318,7 @@ class Reach(Walk):
         members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        if is_imported and _is_enum_with_constructor(cls):
+        if is_imported and _chooses_values(cls):
             self._definitions_of_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
@@ -421,9 +422,22 @@ def _is_made_for_user(cls: type) -> bool:
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
 
 
-def _is_enum_with_constructor(cls: type) -> bool:
-    bases = (base for base in cls.__mro__ if _own_code.is_own(base.__module__))
-    return isinstance(cls, enum.EnumMeta) and any(vars(base).keys() & {"__new_member__", "__init__"} for base in bases)
+def _chooses_values(cls: type) -> bool:
+    """Say whether an enum's own code makes its members' values. Otherwise those have all that defines them."""
+    if not isinstance(cls, enum.EnumMeta):
+        return False
+    for base in cls.__mro__:
+        members = vars(base) if _own_code.is_own(base.__module__) else {}
+        new = "__new_member__" if isinstance(base, enum.EnumMeta) else "__new__"
+        codes = [member.__code__ for member in members.values() if type(member) is types.FunctionType]
+        if new in members or any(map(_assigns_value, codes)):
+            return True
+    return False
+
+
+def _assigns_value(code: types.CodeType) -> bool:
+    steps = dis.get_instructions(code) if "_value_" in code.co_names else ()
+    return any(step.opname == "STORE_ATTR" and step.argval == "_value_" for step in steps)
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:

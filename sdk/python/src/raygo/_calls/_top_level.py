@@ -120,8 +120,9 @@ def _definitions(module: str, _version: int) -> dict[str, list[ast.AST]]:
         for node in ast.walk(statement):
             if isinstance(node, ast.ClassDef):
                 found.setdefault(node.name, []).extend(each for each in node.body if not isinstance(each, FUNCTIONS))
-        for target in _targets(statement):
-            found.setdefault(ast.unparse(target), []).append(statement)
+            for target in _targets(node):
+                if isinstance(target, ast.Name):
+                    found.setdefault(target.id, []).append(node)
     return found
 
 
