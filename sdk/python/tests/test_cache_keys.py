@@ -461,3 +461,18 @@ def test_an_enum_whose_values_have_all_its_data_depends_on_no_other_setting(proj
     for title, calls in (("one", ["cost"]), ("other", [])):
         write(project.folder, {"plans.py": textwrap.dedent(module).replace("TITLE", title)})
         assert project.run(script) == calls
+
+
+def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
+    module = """
+    import enum, pathlib
+    class Plan(enum.Enum):
+        PRO = "pro", {"price": PRICE}
+        def __init__(self, label, options):
+            self.price = options.pop("price") * int((pathlib.Path(__file__).parent / f"{label}.txt").read_text())
+    """
+    script = "import plans; print(raygo.get(cached(lambda: ran('cost') or plans.Plan.PRO.price).remote()))"
+    for price, seats, calls in ((1, 1, ["cost"]), (1, 1, []), (20, 1, ["cost"]), (20, 30, ["cost"])):
+        write(project.folder, {"plans.py": textwrap.dedent(module).replace("PRICE", str(price)), "pro.txt": str(seats)})
+        assert project.run(script) == calls
+        assert project.out == f"{price * seats}\n"

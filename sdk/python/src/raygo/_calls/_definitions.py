@@ -223,7 +223,7 @@ class Reach(Walk):
         """An enum's constructor may keep data out of the members' values. Their attributes may be filled in later."""
         code = _top_level.definition_of(cls.__module__, cls.__name__)
         self._add(f"the members of {cls.__qualname__}", lambda: code)
-        for chain in _own_code.uses(code).chains:
+        for chain in _own_code.uses(code).chains if _chooses_values(cls) else ():
             self._global(vars(sys.modules[cls.__module__]), chain)
 
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
@@ -318,7 +318,7 @@ class Reach(Walk):
         members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        if is_imported and _chooses_values(cls):
+        if is_imported and isinstance(cls, enum.EnumMeta) and (_has_own_init(cls) or _chooses_values(cls)):
             self._definitions_of_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
@@ -422,15 +422,18 @@ def _is_made_for_user(cls: type) -> bool:
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
 
 
+def _has_own_init(cls: type) -> bool:
+    return any("__init__" in vars(base) and _own_code.is_own(base.__module__) for base in cls.__mro__)
+
+
 def _chooses_values(cls: type) -> bool:
     """Say whether an enum's own code makes its members' values. Otherwise those have all that defines them."""
-    if not isinstance(cls, enum.EnumMeta):
-        return False
     for base in cls.__mro__:
         members = vars(base) if _own_code.is_own(base.__module__) else {}
         new = "__new_member__" if isinstance(base, enum.EnumMeta) else "__new__"
         codes = [member.__code__ for member in members.values() if type(member) is types.FunctionType]
-        if new in members or any(map(_assigns_value, codes)):
+        is_named_tuple = "_field_defaults" in members  # Its `__new__` is generated, and hides nothing.
+        if (new in members and not is_named_tuple) or any(map(_assigns_value, codes)):
             return True
     return False
 
