@@ -466,9 +466,8 @@ def test_an_enum_whose_values_have_all_its_data_depends_on_no_other_setting(proj
 def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
     module = """
     import enum, pathlib
-    RATE = PRICE
     class Plan(enum.Enum):
-        PRO = "pro", {"price": RATE}
+        PRO = "pro", {"price": PRICE}
         def __init__(self, label, options):
             self.price = options.pop("price") * int((pathlib.Path(__file__).parent / f"{label}.txt").read_text())
     """

@@ -433,15 +433,12 @@ def _chooses_values(cls: type) -> bool:
         new = "__new_member__" if isinstance(base, enum.EnumMeta) else "__new__"
         codes = [member.__code__ for member in members.values() if type(member) is types.FunctionType]
         is_named_tuple = "_field_defaults" in members  # Its `__new__` is generated, and hides nothing.
-        if (new in members and not is_named_tuple) or any(map(_changes_value, codes)):
+        if (new in members and not is_named_tuple) or any(map(_assigns_value, codes)):
             return True
     return False
 
 
-def _changes_value(code: types.CodeType) -> bool:
-    """Say whether a method of an enum may replace a member's value, or take something out of it."""
-    if code.co_name == "__init__" and "pop" in code.co_names:
-        return True
+def _assigns_value(code: types.CodeType) -> bool:
     steps = dis.get_instructions(code) if "_value_" in code.co_names else ()
     return any(step.opname == "STORE_ATTR" and step.argval == "_value_" for step in steps)
 
