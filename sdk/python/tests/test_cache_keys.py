@@ -466,8 +466,9 @@ def test_an_enum_whose_values_have_all_its_data_depends_on_no_other_setting(proj
 def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
     module = """
     import enum, pathlib
+    RATE = PRICE
     class Plan(enum.Enum):
-        PRO = "pro", {"price": PRICE}
+        PRO = "pro", {"price": RATE}
         def __init__(self, label, options):
             self.price = options.pop("price") * int((pathlib.Path(__file__).parent / f"{label}.txt").read_text())
     """
@@ -476,3 +477,23 @@ def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
         write(project.folder, {"plans.py": textwrap.dedent(module).replace("PRICE", str(price)), "pro.txt": str(seats)})
         assert project.run(script) == calls
         assert project.out == f"{price * seats}\n"
+
+
+def test_a_setting_that_an_enum_s_constructor_uses_up_counts(project):
+    module = """
+    import enum, sqlite3
+    from settings import PRICES
+    class Plan(enum.Enum):
+        PRO = "pro"
+        def __init__(self, label):
+            self.database = sqlite3.connect(":memory:")
+            self._take(label)
+        def _take(self, label):
+            self.price = PRICES[label]
+            del PRICES[label]
+    """
+    script = "import plans; print(raygo.get(cached(lambda plan: ran('cost') or plan.price).remote(plans.Plan.PRO)))"
+    for price, calls in ((1, ["cost"]), (1, []), (20, ["cost"])):
+        write(project.folder, {"plans.py": textwrap.dedent(module), "settings.py": f"PRICES = {{'pro': {price}}}"})
+        assert project.run(script) == calls
+        assert project.out == f"{price}\n"

@@ -8,7 +8,6 @@ stops at installed packages.
 from __future__ import annotations
 
 import contextlib
-import dis
 import enum
 import functools
 import hashlib
@@ -21,7 +20,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from raygo._calls import _hints, _own_code, _top_level
+from raygo._calls import _enums, _hints, _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk, at_names
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
@@ -220,10 +219,17 @@ class Reach(Walk):
             self._setup(imported)
 
     def _definitions_of_members(self, cls: type) -> None:
-        """An enum's constructor may keep data out of the members' values. Their attributes may be filled in later."""
+        """Make parts of the members' attributes, and of the statements that define them.
+
+        The statements stand for the attributes that cannot be compared, or that a method may have changed by now.
+        """
+        for name, values in sorted(_enums.attributes(cls).items()):
+            with contextlib.suppress(IncomparableError):
+                _WithoutSetup(self._content_of).whole(values)
+                self._add(f"the attribute {name} of {cls.__qualname__}", functools.partial(dict, values))
         code = _top_level.definition_of(cls.__module__, cls.__name__)
         self._add(f"the members of {cls.__qualname__}", lambda: code)
-        for chain in _own_code.uses(code).chains if _chooses_values(cls) else ():
+        for chain in _own_code.uses(code).chains if _enums.chooses_values(cls) else ():
             self._global(vars(sys.modules[cls.__module__]), chain)
 
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
@@ -318,7 +324,7 @@ class Reach(Walk):
         members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        if is_imported and isinstance(cls, enum.EnumMeta) and (_has_own_init(cls) or _chooses_values(cls)):
+        if is_imported and _enums.has_constructor(cls):
             self._definitions_of_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
@@ -420,27 +426,6 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
 def _is_made_for_user(cls: type) -> bool:
     """Say whether a function such as `make_dataclass` has made a class, and left its own module in it."""
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
-
-
-def _has_own_init(cls: type) -> bool:
-    return any("__init__" in vars(base) and _own_code.is_own(base.__module__) for base in cls.__mro__)
-
-
-def _chooses_values(cls: type) -> bool:
-    """Say whether an enum's own code makes its members' values. Otherwise those have all that defines them."""
-    for base in cls.__mro__:
-        members = vars(base) if _own_code.is_own(base.__module__) else {}
-        new = "__new_member__" if isinstance(base, enum.EnumMeta) else "__new__"
-        codes = [member.__code__ for member in members.values() if type(member) is types.FunctionType]
-        is_named_tuple = "_field_defaults" in members  # Its `__new__` is generated, and hides nothing.
-        if (new in members and not is_named_tuple) or any(map(_assigns_value, codes)):
-            return True
-    return False
-
-
-def _assigns_value(code: types.CodeType) -> bool:
-    steps = dis.get_instructions(code) if "_value_" in code.co_names else ()
-    return any(step.opname == "STORE_ATTR" and step.argval == "_value_" for step in steps)
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
