@@ -497,3 +497,40 @@ def test_a_setting_that_an_enum_s_constructor_uses_up_counts(project):
         write(project.folder, {"plans.py": textwrap.dedent(module), "settings.py": f"PRICES = {{'pro': {price}}}"})
         assert project.run(script) == calls
         assert project.out == f"{price}\n"
+
+
+def test_a_function_that_a_decorator_attaches_to_an_enum_s_member_counts(project):
+    module = """
+    import enum
+    class Format(enum.Enum):
+        CSV = "csv"
+        def register(self, reader): self.reader = reader
+    @Format.CSV.register
+    def read(text): return text * COPIES
+    """
+    script = """
+    from formats import Format
+    print(raygo.get(cached(lambda kind: ran("read") or kind.reader("a")).remote(Format.CSV)))
+    """
+    for copies, calls in ((1, ["read"]), (1, []), (10, ["read"])):
+        write(project.folder, {"formats.py": textwrap.dedent(module).replace("COPIES", str(copies))})
+        assert project.run(script) == calls
+        assert project.out == "a" * copies + "\n"
+
+
+def test_attributes_that_differ_between_processes_do_not_repeat_an_enum_s_calls(project):
+    module = """
+    import enum, random, time
+    class Stage(enum.Enum):
+        FIT = "fit"
+        def __init__(self, label): self.random, self.timings = random.Random(), []
+        def record(self): self.timings.append(time.time())
+        def latest(self): return self.timings.pop()
+    """
+    script = """
+    from stages import Stage
+    Stage.FIT.record()
+    raygo.get(cached(lambda stage: ran("fit") or stage.value).remote(Stage.FIT))
+    """
+    write(project.folder, {"stages.py": textwrap.dedent(module)})
+    assert [project.run(script) for _ in range(2)] == [["fit"], []]

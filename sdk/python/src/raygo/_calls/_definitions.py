@@ -219,14 +219,13 @@ class Reach(Walk):
             self._setup(imported)
 
     def _definitions_of_members(self, cls: type) -> None:
-        """Make parts of the members' attributes, and of the statements that define them.
-
-        The statements stand for the attributes that cannot be compared, or that a method may have changed by now.
-        """
+        """Make parts of what an enum's members may have beside their values."""
         for name, values in sorted(_enums.attributes(cls).items()):
             with contextlib.suppress(IncomparableError):
                 _WithoutSetup(self._content_of).whole(values)
                 self._add(f"the attribute {name} of {cls.__qualname__}", functools.partial(dict, values))
+        if not _enums.has_constructor(cls):
+            return
         code = _top_level.definition_of(cls.__module__, cls.__name__)
         self._add(f"the members of {cls.__qualname__}", lambda: code)
         for chain in _own_code.uses(code).chains if _enums.chooses_values(cls) else ():
@@ -324,7 +323,7 @@ class Reach(Walk):
         members = {name: self._variable(value) for name, value in counted}
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        if is_imported and _enums.has_constructor(cls):
+        if is_imported and isinstance(cls, enum.EnumMeta):
             self._definitions_of_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
