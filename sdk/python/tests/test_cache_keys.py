@@ -424,8 +424,8 @@ def test_the_attributes_of_an_enum_s_members_count(project):
     """
     script = """
     from models import Model, Unit
-    Model.SMALL.session, Model.SMALL.pid
-    print(raygo.get(cached(lambda model: ran("cost") or model.price).remote(Model.SMALL)))
+    Model.SMALL.session
+    print(raygo.get(cached(lambda model: ran("cost") or model.pid and model.price).remote(Model.SMALL)))
     print(raygo.get(cached(lambda unit: ran("length") or int(unit * 1)).remote(Unit.MILE)))
     """
     for price, calls in ((1, ["cost", "length"]), (1, []), (20, ["cost", "length"])):
@@ -481,12 +481,12 @@ def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
 
 def test_a_setting_that_an_enum_s_constructor_uses_up_counts(project):
     module = """
-    import enum, sqlite3
+    import enum, threading
     from settings import PRICES
     class Plan(enum.Enum):
         PRO = "pro"
         def __init__(self, label):
-            self.database = sqlite3.connect(":memory:")
+            self.lock = threading.Lock()
             self._take(label)
         def _take(self, label):
             self.price = PRICES[label]
@@ -504,13 +504,14 @@ def test_a_function_that_a_decorator_attaches_to_an_enum_s_member_counts(project
     import enum
     class Format(enum.Enum):
         CSV = "csv"
-        def register(self, reader): self.reader = reader
+        def __init__(self, label): self.steps = []
+        def register(self, reader): self.steps.append((1, reader))
     @Format.CSV.register
     def read(text): return text * COPIES
     """
     script = """
     from formats import Format
-    print(raygo.get(cached(lambda kind: ran("read") or kind.reader("a")).remote(Format.CSV)))
+    print(raygo.get(cached(lambda kind: ran("read") or kind.steps[0][1]("a")).remote(Format.CSV)))
     """
     for copies, calls in ((1, ["read"]), (1, []), (10, ["read"])):
         write(project.folder, {"formats.py": textwrap.dedent(module).replace("COPIES", str(copies))})
@@ -518,19 +519,14 @@ def test_a_function_that_a_decorator_attaches_to_an_enum_s_member_counts(project
         assert project.out == "a" * copies + "\n"
 
 
-def test_attributes_that_differ_between_processes_do_not_repeat_an_enum_s_calls(project):
+def test_an_enum_with_an_attribute_that_cannot_be_compared_is_not_cached(project):
     module = """
-    import enum, random, time
-    class Stage(enum.Enum):
-        FIT = "fit"
-        def __init__(self, label): self.random, self.timings = random.Random(), []
-        def record(self): self.timings.append(time.time())
-        def latest(self): return self.timings.pop()
+    import enum, sqlite3
+    class Source(enum.Enum):
+        MAIN = ":memory:"
+        def __init__(self, path): self.database = sqlite3.connect(path)
     """
-    script = """
-    from stages import Stage
-    Stage.FIT.record()
-    raygo.get(cached(lambda stage: ran("fit") or stage.value).remote(Stage.FIT))
-    """
-    write(project.folder, {"stages.py": textwrap.dedent(module)})
-    assert [project.run(script) for _ in range(2)] == [["fit"], []]
+    script = "import sources; raygo.get(cached(lambda source: ran('count')).remote(sources.Source.MAIN))"
+    write(project.folder, {"sources.py": textwrap.dedent(module)})
+    assert [project.run(script) for _ in range(2)] == [["count"], ["count"]]
+    assert "the members of Source cannot be compared" in project.err

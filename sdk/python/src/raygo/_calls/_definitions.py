@@ -20,7 +20,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from raygo._calls import _enums, _hints, _own_code, _top_level
+from raygo._calls import _hints, _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk, at_names
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
@@ -218,18 +218,10 @@ class Reach(Walk):
         for imported in _top_level.imports(module, version):
             self._setup(imported)
 
-    def _definitions_of_members(self, cls: type) -> None:
-        """Make parts of what an enum's members may have beside their values."""
-        for name, values in sorted(_enums.attributes(cls).items()):
-            with contextlib.suppress(IncomparableError):
-                _WithoutSetup(self._content_of).whole(values)
-                self._add(f"the attribute {name} of {cls.__qualname__}", functools.partial(dict, values))
-        if not _enums.has_constructor(cls):
-            return
-        code = _top_level.definition_of(cls.__module__, cls.__name__)
-        self._add(f"the members of {cls.__qualname__}", lambda: code)
-        for chain in _own_code.uses(code).chains if _enums.chooses_values(cls) else ():
-            self._global(vars(sys.modules[cls.__module__]), chain)
+    def _enum_members(self, cls: Any) -> None:
+        """Make a part of what an enum's members hold. Their pickles have only their values."""
+        members = cls.__members__.values()
+        self._add(f"the members of {cls.__qualname__}", lambda: [_state_of_member(each) for each in members])
 
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
         """A value that cannot be compared, such as a connection, matters only to the functions that use it."""
@@ -324,7 +316,7 @@ class Reach(Walk):
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
         if is_imported and isinstance(cls, enum.EnumMeta):
-            self._definitions_of_members(cls)
+            self._enum_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
@@ -336,8 +328,8 @@ class _WithoutSetup(Reach):
     def _setup(self, module: str) -> None:
         """The top levels of modules do not count."""
 
-    def _definitions_of_members(self, cls: type) -> None:
-        """Nor do the statements in a class."""
+    def _enum_members(self, cls: Any) -> None:
+        """Nor does what they give an enum's members."""
 
 
 class Hinted(_WithoutSetup):
@@ -425,6 +417,21 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
 def _is_made_for_user(cls: type) -> bool:
     """Say whether a function such as `make_dataclass` has made a class, and left its own module in it."""
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
+
+
+def _state_of_member(member: Any) -> list[Any]:
+    """Return the attributes of an enum's member, and what it is as an instance of a type such as `float`."""
+    cls = type(member)
+    state = []
+    for name, value in _own_code.fields_of(member).items():
+        is_cache = isinstance(inspect.getattr_static(cls, name, None), functools.cached_property)
+        if not is_cache and (name == "__doc__" or not _is_special(name)):
+            state += [name, value]
+    for base in cls._member_type_.__mro__[:-1]:
+        describe = vars(base).get("__getnewargs__") or vars(base).get("__reduce__")
+        if describe and not _own_code.is_own(base.__module__):
+            return [state, describe(member)]
+    return [state]
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:

@@ -106,26 +106,6 @@ def effects(module: str, _version: int) -> list[CodeType]:
     return codes
 
 
-def definition_of(module: str, cls: str) -> CodeType:
-    """Compile the statements that define the classes of this name, without their methods."""
-    lines = map(ast.unparse, _definitions(module, version(module)).get(cls, ()))
-    return compile("\n".join(lines), module, "exec", dont_inherit=True)
-
-
-@functools.lru_cache(64)
-def _definitions(module: str, _version: int) -> dict[str, list[ast.AST]]:
-    """A class may also be the result of a call, as in `Size = Base("Size", members)`."""
-    found: dict[str, list[ast.AST]] = {}
-    for statement in statements(module):
-        for node in ast.walk(statement):
-            if isinstance(node, ast.ClassDef):
-                found.setdefault(node.name, []).extend(each for each in node.body if not isinstance(each, FUNCTIONS))
-            for target in _targets(node):
-                if isinstance(target, ast.Name):
-                    found.setdefault(target.id, []).append(node)
-    return found
-
-
 def _is_effect(node: ast.AST, scope: dict[str, object]) -> bool:
     if _fills_own_value(node, scope):
         return False
