@@ -404,9 +404,10 @@ def test_the_attributes_of_an_enum_s_members_count(project):
             SMALL = "small", PRICE
         def __new__(cls, value, price):
             member = object.__new__(cls)
-            member._value_, member.price, member._pid = value, price, None
+            member._value_, member._price_ = value, price
+            member._pid = None
             return member
-        def apply(self, order): order.price = self.price
+        def halve(self): self._price_ = self._price_ / 2
         @functools.cached_property
         def session(self): return os.getpid()
         @property
@@ -424,8 +425,8 @@ def test_the_attributes_of_an_enum_s_members_count(project):
     """
     script = """
     from models import Model, Unit
-    Model.SMALL.session
-    print(raygo.get(cached(lambda model: ran("cost") or model.pid and model.price).remote(Model.SMALL)))
+    Model.SMALL.session, Model.SMALL.pid
+    print(raygo.get(cached(lambda model: ran("cost") or model._price_).remote(Model.SMALL)))
     print(raygo.get(cached(lambda unit: ran("length") or int(unit * 1)).remote(Unit.MILE)))
     """
     for price, calls in ((1, ["cost", "length"]), (1, []), (20, ["cost", "length"])):
@@ -469,8 +470,9 @@ def test_what_an_enum_s_init_takes_from_a_value_or_a_file_counts(project):
     RATE = PRICE
     class Plan(enum.Enum):
         PRO = "pro", {"price": RATE}
-        def __init__(self, label, options):
-            self.price = options.pop("price") * int((pathlib.Path(__file__).parent / f"{label}.txt").read_text())
+        def __init__(self, label, options): self._load()
+        def _load(self):
+            self.price = self.value[1].pop("price") * int((pathlib.Path(__file__).parent / "pro.txt").read_text())
     """
     script = "import plans; print(raygo.get(cached(lambda: ran('cost') or plans.Plan.PRO.price).remote()))"
     for price, seats, calls in ((1, 1, ["cost"]), (1, 1, []), (20, 1, ["cost"]), (20, 30, ["cost"])):
@@ -525,8 +527,44 @@ def test_an_enum_with_an_attribute_that_cannot_be_compared_is_not_cached(project
     class Source(enum.Enum):
         MAIN = ":memory:"
         def __init__(self, path): self.database = sqlite3.connect(path)
+    repr(Source.MAIN)
+    def square(x): return x * x
     """
-    script = "import sources; raygo.get(cached(lambda source: ran('count')).remote(sources.Source.MAIN))"
+    script = """
+    import sources
+    raygo.get(cached(lambda source: ran("count")).remote(sources.Source.MAIN))
+    raygo.get(cached(lambda: ran("square") or sources.square(2)).remote())
+    """
     write(project.folder, {"sources.py": textwrap.dedent(module)})
-    assert [project.run(script) for _ in range(2)] == [["count"], ["count"]]
+    assert [project.run(script) for _ in range(2)] == [["count", "square"], ["count"]]
     assert "the members of Source cannot be compared" in project.err
+
+
+def test_an_enum_s_aliases_and_content_count(project):
+    module = """
+    import enum
+    class Answer(enum.Enum):
+        YES = "yes", "WORD"
+        def __new__(cls, value, alias):
+            member = object.__new__(cls)
+            member._value_ = value
+            cls._value2member_map_[alias] = member
+            return member
+    class Preset(dict, enum.Enum):
+        QUICK = "quick", {"word": "WORD"}
+        def __new__(cls, label, options):
+            member = dict.__new__(cls)
+            member._value_ = label
+            return member
+        def __init__(self, label, options): self.update(options)
+    class Stop(frozenset, enum.Enum):
+        ENGLISH = {"a", "the", "of", "and", "to"}
+    """
+    script = """
+    import words
+    for name in ("Answer", "Preset", "Stop"):
+        raygo.get(cached(lambda kind: ran(kind.__name__)).remote(getattr(words, name)))
+    """
+    for word, calls in (("y", ["Answer", "Preset", "Stop"]), ("y", []), ("okay", ["Answer", "Preset"])):
+        write(project.folder, {"words.py": textwrap.dedent(module).replace("WORD", word)})
+        assert project.run(script) == calls

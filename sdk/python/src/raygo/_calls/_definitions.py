@@ -20,7 +20,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from raygo._calls import _hints, _own_code, _top_level
+from raygo._calls import _enums, _hints, _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk, at_names
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
@@ -218,10 +218,8 @@ class Reach(Walk):
         for imported in _top_level.imports(module, version):
             self._setup(imported)
 
-    def _enum_members(self, cls: Any) -> None:
-        """Make a part of what an enum's members hold. Their pickles have only their values."""
-        members = cls.__members__.values()
-        self._add(f"the members of {cls.__qualname__}", lambda: [_state_of_member(each) for each in members])
+    def _enum_members(self, cls: type) -> None:
+        self._add(f"the members of {cls.__qualname__}", lambda: _enums.state(cls))
 
     def _effects(self, effects: list[types.CodeType], scope: Mapping[str, Any]) -> Any:
         """A value that cannot be compared, such as a connection, matters only to the functions that use it."""
@@ -328,11 +326,13 @@ class _WithoutSetup(Reach):
     def _setup(self, module: str) -> None:
         """The top levels of modules do not count."""
 
-    def _enum_members(self, cls: Any) -> None:
-        """Nor does what they give an enum's members."""
+
+class _WithoutMembers(_WithoutSetup):
+    def _enum_members(self, cls: type) -> None:
+        """An enum counts only by its code and its values."""
 
 
-class Hinted(_WithoutSetup):
+class Hinted(_WithoutMembers):
     """A walk over what describes the types in a function's hints: fields, defaults and texts, but no code.
 
     A hint does not run a class's methods, and those may reach what no task does, such as the driver's connection.
@@ -355,7 +355,7 @@ class Hinted(_WithoutSetup):
             return self._ordered("incomparable", [])
 
 
-class ScriptOnly(_WithoutSetup):
+class ScriptOnly(_WithoutMembers):
     """A walk that stays in the script, and in the module of its root. The definitions of others count by name."""
 
     def _is_followed(self, module: object) -> bool:
@@ -382,7 +382,7 @@ def digest_of(cls: type) -> str:
     return "" if walk.refs else hashlib.sha256(whole).hexdigest()[:24]
 
 
-class CodeOnly(_WithoutSetup):
+class CodeOnly(_WithoutMembers):
     """A walk over the code of a class, and of what it uses in its own module. Values do not count."""
 
     def _is_followed(self, module: object) -> bool:
@@ -417,21 +417,6 @@ def shown(parts: dict[str, bytes]) -> dict[str, str]:
 def _is_made_for_user(cls: type) -> bool:
     """Say whether a function such as `make_dataclass` has made a class, and left its own module in it."""
     return cls.__module__ in ("types", "abc") and not _reducers.has_name(cls)
-
-
-def _state_of_member(member: Any) -> list[Any]:
-    """Return the attributes of an enum's member, and what it is as an instance of a type such as `float`."""
-    cls = type(member)
-    state = []
-    for name, value in _own_code.fields_of(member).items():
-        is_cache = isinstance(inspect.getattr_static(cls, name, None), functools.cached_property)
-        if not is_cache and (name == "__doc__" or not _is_special(name)):
-            state += [name, value]
-    for base in cls._member_type_.__mro__[:-1]:
-        describe = vars(base).get("__getnewargs__") or vars(base).get("__reduce__")
-        if describe and not _own_code.is_own(base.__module__):
-            return [state, describe(member)]
-    return [state]
 
 
 def _is_loaded_lazily(scope: Mapping[str, Any], name: str) -> bool:
