@@ -17,6 +17,8 @@ import (
 const (
 	// suspectIdle is how long a suspect peer stands idle before each such retry.
 	suspectIdle = 2 * time.Second
+	// unansweredMost is how long a last attempt waits for peers that do not answer. By then they count as unreachable.
+	unansweredMost = 10 * time.Second
 
 	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
 	// applies if another peer runs its function, and the second if another peer runs other tasks of its job.
@@ -86,6 +88,9 @@ func (cl *Class) forgetMishaps(t *ready.Ticket, last *record) {
 func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	pl := cl.pl
 	cl.retries.Push(t, false)
+	if cl.isLastTry(t) && t.Failures.FirstAt.After(cl.answersAfter) {
+		cl.answersAfter = t.Failures.FirstAt
+	}
 	if cl.hasUntriedPeer(t) {
 		wait := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
 		t.Failures.ReturnsAt = pl.step.Now.Add(wait)
@@ -124,6 +129,17 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
 	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
 	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining)
+}
+
+// awaitsAnswer reports whether a last attempt would return to p, while no peer at which it has not failed has answered
+// since its first failure. The fault may be an outage, which takes seconds to notice.
+func (cl *Class) awaitsAnswer(t *ready.Ticket, p *peer) bool {
+	if !hasFailedAt(t, p) || !cl.isLastTry(t) || !cl.hasUntriedPeer(t) {
+		return false
+	}
+	return !cl.hasPeer(func(q *peer) bool {
+		return !hasFailedAt(t, q) && (q == &cl.pl.self || !q.bidAt.Before(t.Failures.FirstAt))
+	})
 }
 
 // awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that

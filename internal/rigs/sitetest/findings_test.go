@@ -140,6 +140,19 @@ func TestRetriesWaitForAHealthyPeerThatIsBrieflyUnreachable(t *testing.T) {
 	})
 }
 
+// A mount goes stale when the network fails, so the attempts fail before the owner has noticed the silence.
+func TestRetriesWaitForAHealthyPeerThatHasJustFallenSilent(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second")
+		ctx, _ := s.mustSession("first")
+		s.Partition([]string{"second"})
+		ref := readAt.Remote(ctx, s.id("first"))
+		time.Sleep(40 * time.Second)
+		s.Heal()
+		got(ctx, s, ref)
+	})
+}
+
 // The laptop has a copy of the job's log, and learns of the end from the other follower's copy.
 func TestAProgramThatIsCutOffFromItsOwnerAloneIsToldWhyItsJobEnded(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
