@@ -405,15 +405,10 @@ def test_the_attributes_of_an_enum_s_members_count(project):
         def __new__(cls, value, price):
             member = object.__new__(cls)
             member._value_, member._price_ = value, price
-            member._pid = None
             return member
-        def halve(self): self._price_ = self._price_ / 2
-        @functools.cached_property
-        def session(self): return os.getpid()
         @property
-        def pid(self):
-            self._pid = self._pid or os.getpid()
-            return self._pid
+        @functools.cache
+        def session(self): return os.getpid()
     FACTOR = PRICE
     class Factor(float):
         def __new__(cls, symbol, factor):
@@ -425,7 +420,7 @@ def test_the_attributes_of_an_enum_s_members_count(project):
     """
     script = """
     from models import Model, Unit
-    Model.SMALL.session, Model.SMALL.pid
+    Model.SMALL.session
     print(raygo.get(cached(lambda model: ran("cost") or model._price_).remote(Model.SMALL)))
     print(raygo.get(cached(lambda unit: ran("length") or int(unit * 1)).remote(Unit.MILE)))
     """
@@ -568,3 +563,19 @@ def test_an_enum_s_aliases_and_content_count(project):
     for word, calls in (("y", ["Answer", "Preset", "Stop"]), ("y", []), ("okay", ["Answer", "Preset"])):
         write(project.folder, {"words.py": textwrap.dedent(module).replace("WORD", word)})
         assert project.run(script) == calls
+
+
+def test_what_an_enum_s_member_has_loaded_at_import_counts(project):
+    module = """
+    import enum, functools, pathlib
+    class Model(enum.Enum):
+        SMALL = "small"
+        @functools.cached_property
+        def weights(self): return (pathlib.Path(__file__).parent / f"{self.value}.txt").read_text()
+    SIZE = len(Model.SMALL.weights)
+    """
+    script = "import models; print(raygo.get(cached(lambda it: ran('score') or it.weights).remote(models.Model.SMALL)))"
+    for weights, calls in (("1", ["score"]), ("1", []), ("7", ["score"])):
+        write(project.folder, {"models.py": textwrap.dedent(module), "small.txt": weights})
+        assert project.run(script) == calls
+        assert project.out == f"{weights}\n"
