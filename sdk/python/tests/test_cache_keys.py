@@ -579,3 +579,23 @@ def test_what_an_enum_s_member_has_loaded_at_import_counts(project):
         write(project.folder, {"models.py": textwrap.dedent(module), "small.txt": weights})
         assert project.run(script) == calls
         assert project.out == f"{weights}\n"
+
+
+def test_the_members_of_an_enum_that_a_call_has_made_count(project):
+    base = """
+    import enum, logging, pathlib
+    class Styled(enum.Enum):
+        def __init__(self, name):
+            self.formatter = logging.Formatter((pathlib.Path(__file__).parent / f"{name}.txt").read_text())
+    """
+    module = """
+    import base, logging
+    Style = base.Styled("Styles", {"SHORT": "short"})
+    def show(text): return Style.SHORT.formatter.format(logging.makeLogRecord({"msg": text}))
+    """
+    script = "import styles; print(raygo.get(cached(lambda: ran('show') or styles.show('hi')).remote()))"
+    write(project.folder, {"base.py": textwrap.dedent(base), "styles.py": textwrap.dedent(module)})
+    for prefix, calls in (("1", ["show"]), ("1", []), ("2", ["show"])):
+        write(project.folder, {"short.txt": f"{prefix} %(message)s"})
+        assert project.run(script) == calls
+        assert project.out == f"{prefix} hi\n"

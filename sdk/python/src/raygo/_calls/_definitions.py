@@ -311,10 +311,11 @@ class Reach(Walk):
         self._bases.append(cls)
         counted = (member for member in self._members(cls).items() if _counts(cls, *member))
         members = {name: self._variable(value) for name, value in counted}
+        # A worker gets only the values of the script's enums.
+        if isinstance(cls, enum.EnumMeta) and cls.__module__ != "__main__":
+            self._enum_members(cls)
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)
-        if is_imported and isinstance(cls, enum.EnumMeta):
-            self._enum_members(cls)
         order = [name for name in members if is_imported and not _is_special(name)]
         slots = vars(cls).get("__slots__") if is_imported else None
         scope = {} if cls.__module__ == "__main__" else getattr(sys.modules.get(cls.__module__), "__dict__", {})
