@@ -116,9 +116,6 @@ func (to *target) call(m *msg.Call) {
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads, m.Runs = cl.id, next.Depth, next.Reads, m.Overdue && cl.Runs()
 	m.Unawaited = next.Unawaited
-	if cl.retries.Len() > 0 && to.peer.bidAt.Before(cl.answersAfter) {
-		m.Quiet = false // A last attempt must tell a full peer from a silent one: see awaitsAnswer.
-	}
 	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
 	m.Excluded = cl.excludedPeers()
@@ -193,7 +190,11 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	if to == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
 		return
 	}
-	to.bid, from.stored, from.bidAt = *m, m.Stored, pl.step.Now
+	to.bid, to.bidAt, from.stored = *m, pl.step.Now, m.Stored
+	if !to.askedAt.IsZero() {
+		to.askedAt = time.Time{}
+		pl.wake(0)
+	}
 	to.offered += m.Slots
 	to.wanting -= m.Slots
 	if to.wanting <= 0 {

@@ -108,9 +108,6 @@ type Class struct {
 	// pooled lists those whose order and place the pool decides, and retries those that have failed.
 	queue, pooled, retries ready.Queue
 
-	// answersAfter is the latest first failure of a task that has come to its last attempt.
-	answersAfter time.Time
-
 	// exempt has those of them that may go to a peer that drains, and some that have left the queues.
 	exempt []*ready.Ticket
 

@@ -51,9 +51,6 @@ func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo b
 	if cl.awaitsBetterPeer(t, p) {
 		wait = max(wait, suspectIdle)
 	}
-	if cl.awaitsAnswer(t, p) {
-		wait = max(wait, unansweredMost)
-	}
 	return wait, !cl.failuresBar(t, p)
 }
 

@@ -24,9 +24,6 @@ const (
 	maxRates = 64
 	// conclusiveAfter is how long a single transfer must take to show that its link is slower than the others.
 	conclusiveAfter = 500 * time.Millisecond
-	// conclusiveSize is how large it must be too. A smaller one may mostly have waited behind other traffic, so its
-	// link counts as up to smallUnderrates times as fast.
-	conclusiveSize, smallUnderrates = 1 << 20, 8
 	// transferLost is the time, beyond several times its estimate, after which a transfer is forgotten.
 	transferLost = 30 * time.Second
 )
@@ -290,11 +287,7 @@ func (pl *Placer) Copied(peer string, id raygo.ObjectID) {
 	}
 	known := to.rateFrom[from.serial]
 	// A link that counts as slow is avoided, and so never measured again. One short delay must not have that effect.
-	switch usual := cmp.Or(pl.usualRate, guessRate); {
-	case known != 0 || rate >= usual:
-	case tr.size < conclusiveSize:
-		rate = min(usual, smallUnderrates*rate)
-	case now.Sub(tr.began) < conclusiveAfter:
+	if known == 0 && rate < pl.usualRate && now.Sub(tr.began) < conclusiveAfter {
 		known = pl.usualRate
 	}
 	pl.setRate(to, from, learnRate(known, rate))

@@ -120,8 +120,6 @@ type peer struct {
 
 	// backAt is when the peer has returned after a loss of its link, or zero.
 	backAt time.Time
-	// bidAt is when it has last answered a call, with or without room.
-	bidAt time.Time
 
 	// resting says that the peer's link is idle and has no connection now, so a message costs a dial.
 	resting bool

@@ -17,7 +17,7 @@ import (
 const (
 	// suspectIdle is how long a suspect peer stands idle before each such retry.
 	suspectIdle = 2 * time.Second
-	// unansweredMost is how long a last attempt waits for peers that do not answer. By then they count as unreachable.
+	// unansweredMost is how long a last attempt waits for a peer's answer. By then a silent one counts as unreachable.
 	unansweredMost = 10 * time.Second
 
 	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
@@ -88,13 +88,27 @@ func (cl *Class) forgetMishaps(t *ready.Ticket, last *record) {
 func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	pl := cl.pl
 	cl.retries.Push(t, false)
-	if cl.isLastTry(t) && t.Failures.FirstAt.After(cl.answersAfter) {
-		cl.answersAfter = t.Failures.FirstAt
-	}
 	if cl.hasUntriedPeer(t) {
 		wait := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
 		t.Failures.ReturnsAt = pl.step.Now.Add(wait)
 		pl.wake(wait)
+		if cl.isLastTry(t) {
+			cl.askUntriedPeers(t)
+		}
+	}
+}
+
+// askUntriedPeers has the peers at which a task has not failed answer, even if they have no room. Its failures may come
+// from an outage, which takes seconds to notice.
+func (cl *Class) askUntriedPeers(t *ready.Ticket) {
+	peers := cl.feasible()
+	for _, p := range peers[:min(len(peers), askAtMost)] {
+		to := cl.targetAt(p)
+		if hasFailedAt(t, p) || !to.askedAt.IsZero() || to.bidAt.After(t.Failures.FirstAt) {
+			continue
+		}
+		to.askedAt = cl.pl.step.Now
+		to.call(&msg.Call{Want: min(cl.Len(), msg.MaxWant), Overdue: to.claimed && to.callStands()})
 	}
 }
 
@@ -124,22 +138,17 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 }
 
 // awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
-// One that has just returned counts too, since it must rejoin the job before it can bid.
+// One that has not answered askUntriedPeers counts too. So does one that has just returned, since it must rejoin the job
+// before it can bid.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
 	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
-	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining)
-}
-
-// awaitsAnswer reports whether a last attempt would return to p, while no peer at which it has not failed has answered
-// since its first failure. The fault may be an outage, which takes seconds to notice.
-func (cl *Class) awaitsAnswer(t *ready.Ticket, p *peer) bool {
-	if !hasFailedAt(t, p) || !cl.isLastTry(t) || !cl.hasUntriedPeer(t) {
-		return false
+	mayBeSilent := func(p *peer) bool {
+		to := cl.targets[p]
+		isAsked := to != nil && cl.pl.step.Now.Sub(to.askedAt) < unansweredMost
+		return isAsked && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
 	}
-	return !cl.hasPeer(func(q *peer) bool {
-		return !hasFailedAt(t, q) && (q == &cl.pl.self || !q.bidAt.Before(t.Failures.FirstAt))
-	})
+	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining) || cl.hasPeer(mayBeSilent)
 }
 
 // awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that

@@ -26,8 +26,12 @@ type target struct {
 	brief   bool
 	claimed bool
 
-	// bid is the peer's last bid.
-	bid msg.Bid
+	// bid is the peer's last bid, and bidAt its time.
+	bid   msg.Bid
+	bidAt time.Time
+
+	// askedAt is when a last attempt has asked the peer for a sign of life. It is zero again after a bid.
+	askedAt time.Time
 
 	// offered counts the slots that bids have promised, and that no task was sent for.
 	offered int
