@@ -138,8 +138,8 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 }
 
 // awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
-// One that has not answered askUntriedPeers counts too. So does one that has just returned, since it must rejoin the job
-// before it can bid.
+// One that has not answered askUntriedPeers counts too. So does one that has just returned, since it must rejoin the
+// job before it can bid.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
 	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
