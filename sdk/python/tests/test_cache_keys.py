@@ -581,21 +581,41 @@ def test_what_an_enum_s_member_has_loaded_at_import_counts(project):
         assert project.out == f"{weights}\n"
 
 
-def test_the_members_of_an_enum_that_a_call_has_made_count(project):
+def test_what_a_base_class_gives_an_enum_of_the_script_or_of_a_call_counts(project):
     base = """
-    import enum, logging, pathlib
-    class Styled(enum.Enum):
-        def __init__(self, name):
-            self.formatter = logging.Formatter((pathlib.Path(__file__).parent / f"{name}.txt").read_text())
+    import enum, pathlib
+    class Prompted(enum.Enum):
+        def __init__(self, name): self.text = (pathlib.Path(__file__).parent / f"{name}.txt").read_text()
     """
     module = """
-    import base, logging
-    Style = base.Styled("Styles", {"SHORT": "short"})
-    def show(text): return Style.SHORT.formatter.format(logging.makeLogRecord({"msg": text}))
+    import base
+    Prompt = base.Prompted("Prompts", {"SHORT": "short"})
+    def text(): return Prompt.SHORT.text
     """
-    script = "import styles; print(raygo.get(cached(lambda: ran('show') or styles.show('hi')).remote()))"
-    write(project.folder, {"base.py": textwrap.dedent(base), "styles.py": textwrap.dedent(module)})
-    for prefix, calls in (("1", ["show"]), ("1", []), ("2", ["show"])):
-        write(project.folder, {"short.txt": f"{prefix} %(message)s"})
+    script = """
+    import base, prompts
+    class Own(base.Prompted):
+        SHORT = "short"
+    print(raygo.get(cached(lambda: ran("call") or prompts.text()).remote()))
+    print(raygo.get(cached(lambda prompt: ran("script") or prompt.text).remote(Own.SHORT)))
+    """
+    write(project.folder, {"base.py": textwrap.dedent(base), "prompts.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["call", "script"]), ("1", []), ("2", ["call", "script"])):
+        write(project.folder, {"short.txt": text})
         assert project.run(script) == calls
-        assert project.out == f"{prefix} hi\n"
+        assert project.out.split() == [text] * 2
+
+
+def test_an_enum_of_paths_is_reused_after_a_member_was_hashed(project):
+    module = """
+    import enum, pathlib
+    class Folder(pathlib.PurePosixPath, enum.Enum):
+        RAW = "raw"
+    """
+    script = """
+    import pathlib, folders
+    pathlib.PurePosixPath.__hash__(folders.Folder.RAW)
+    raygo.get(cached(lambda: ran("name") or folders.Folder.RAW.value.name).remote())
+    """
+    write(project.folder, {"folders.py": textwrap.dedent(module)})
+    assert [project.run(script) for _ in range(2)] == [["name"], []]

@@ -311,8 +311,7 @@ class Reach(Walk):
         self._bases.append(cls)
         counted = (member for member in self._members(cls).items() if _counts(cls, *member))
         members = {name: self._variable(value) for name, value in counted}
-        # A worker gets only the values of the script's enums.
-        if isinstance(cls, enum.EnumMeta) and cls.__module__ != "__main__":
+        if isinstance(cls, enum.EnumMeta):
             self._enum_members(cls)
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)

@@ -16,8 +16,9 @@ def state(cls: Any) -> list[Any]:
 
     An attribute that looks lazily loaded counts too. It may have been filled at import, from what no other part covers.
     """
-    libraries = (base for base in cls.__mro__ if not _own_code.is_own(base.__module__))
-    skipped = _BOOKKEEPING.union(*(vars(base).get("__slots__", ()) for base in libraries))  # A Path keeps its hash.
+    # A Path fills its slots on first use, as with its hash. `_content` has its text.
+    of_paths = (vars(base).get("__slots__", ()) for base in cls.__mro__ if base.__module__.startswith("pathlib"))
+    skipped = _BOOKKEEPING.union(*of_paths)
     found: list[Any] = [_aliases(cls)]
     for member in cls.__members__.values():
         attributes = {name: value for name, value in _own_code.fields_of(member).items() if name not in skipped}

@@ -48,10 +48,7 @@ _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
 # The classes of those packages that hold data, apart from exceptions.
-_DATA_CLASSES = (
-    *(f"logging.{name}" for name in "LogRecord Formatter PercentStyle StrFormatStyle StringTemplateStyle".split()),
-    *(f"rich.{name}." for name in "markdown panel table text tree".split()),
-)
+_DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.table.", "rich.text.", "rich.tree.")
 # These hold a schema of pydantic's, in which a class goes by its name and its address.
 _SCHEMA_CLASSES = ("pydantic_core._pydantic_core.Schema", "pydantic.type_adapter.")
 # The `repr` of these has all their content.
