@@ -52,6 +52,12 @@ func (r *run) stoppedDriver() bool { return r.lostDriver() && slices.Contains(r.
 // which for a laptop's program or a submitted one may be another peer than its own.
 func (r *run) lostProxy() bool { return r.lost(r.programAt) || r.lostVoters() || r.lost(r.owner) }
 
+// lostEarlierOwner reports whether a peer was lost that may have owned a submitted job for a moment, before the job
+// moved to its script. Such a peer becomes a follower, and keeps the proxies that have started there.
+func (r *run) lostEarlierOwner() bool {
+	return r.start.submitted && slices.ContainsFunc(r.followers, r.lost)
+}
+
 // lostHost reports whether the job of a use may have given up the host. An owner that is cut off does so with
 // a healthy one, if it needs no other peer's consent: its job has no log, or only one follower.
 func (r *run) lostHost(u use) bool {

@@ -72,7 +72,8 @@ func (r *run) mayFollow(u use, last, next count, unseen int) bool {
 		last.calls = 0
 	}
 	if extra := next.calls - (last.calls + 1 + unseen); extra > 0 {
-		return r.excused(excuseForeignCallRepeats, r.lostWayTo(u) && extra <= rounds)
+		mayRepeat := r.lostWayTo(u) || u.inFlight && r.lostEarlierOwner()
+		return r.excused(excuseForeignCallRepeats, mayRepeat && extra <= rounds)
 	}
 	return next.calls > last.calls
 }
