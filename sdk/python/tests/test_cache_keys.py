@@ -598,12 +598,14 @@ def test_what_a_base_class_gives_an_enum_of_the_script_or_of_a_call_counts(proje
         SHORT = "short"
     print(raygo.get(cached(lambda: ran("call") or prompts.text()).remote()))
     print(raygo.get(cached(lambda prompt: ran("script") or prompt.text).remote(Own.SHORT)))
+    chosen = cached(lambda: Own.SHORT).remote()
+    print(raygo.get(cached(lambda prompt: ran("ref") or prompt.text).remote(chosen)))
     """
     write(project.folder, {"base.py": textwrap.dedent(base), "prompts.py": textwrap.dedent(module)})
-    for text, calls in (("1", ["call", "script"]), ("1", []), ("2", ["call", "script"])):
+    for text, calls in (("1", ["call", "ref", "script"]), ("1", []), ("2", ["call", "ref", "script"])):
         write(project.folder, {"short.txt": text})
         assert project.run(script) == calls
-        assert project.out.split() == [text] * 2
+        assert project.out.split() == [text] * 3
 
 
 def test_an_enum_of_paths_is_reused_after_a_member_was_hashed(project):
@@ -619,3 +621,24 @@ def test_an_enum_of_paths_is_reused_after_a_member_was_hashed(project):
     """
     write(project.folder, {"folders.py": textwrap.dedent(module)})
     assert [project.run(script) for _ in range(2)] == [["name"], []]
+
+
+def test_a_formatter_counts_as_an_argument_and_not_as_part_of_a_logger(project):
+    module = """
+    import logging, uuid
+    log, handler = logging.getLogger("app"), logging.StreamHandler()
+    formatter = logging.Formatter(f"{uuid.uuid4()} %(message)s")
+    handler.setFormatter(formatter)
+    def show(style): return log.debug("showing") or style.format(logging.makeLogRecord({"msg": "hi"}))
+    """
+    script = """
+    import logging, logs
+    show = cached(lambda style: ran("show") or logs.show(style))
+    for who in "ab":
+        print(raygo.get(show.remote(logging.Formatter("%(who)s", defaults={"who": who}))))
+        print(raygo.get(show.remote(raygo.put(logging.Formatter(f"{who}:%(message)s")))))
+    """
+    write(project.folder, {"logs.py": textwrap.dedent(module)})
+    for calls in (["show"] * 4, []):
+        assert project.run(script) == calls
+        assert project.out.split() == ["a", "a:hi", "b", "b:hi"]

@@ -311,7 +311,7 @@ class Reach(Walk):
         self._bases.append(cls)
         counted = (member for member in self._members(cls).items() if _counts(cls, *member))
         members = {name: self._variable(value) for name, value in counted}
-        if isinstance(cls, enum.EnumMeta):
+        if isinstance(cls, enum.EnumMeta):  # Even in one that travels by value, a base class may set attributes.
             self._enum_members(cls)
         # A class that travels by value has neither the order of its members nor its module's globals in a worker.
         is_imported = cls.__module__ != "__main__" and _reducers.has_name(cls)

@@ -17,8 +17,8 @@ def state(cls: Any) -> list[Any]:
     An attribute that looks lazily loaded counts too. It may have been filled at import, from what no other part covers.
     """
     # A Path fills its slots on first use, as with its hash. `_content` has its text.
-    of_paths = (vars(base).get("__slots__", ()) for base in cls.__mro__ if base.__module__.startswith("pathlib"))
-    skipped = _BOOKKEEPING.union(*of_paths)
+    paths = (base for base in cls.__mro__ if base.__module__.partition(".")[0] == "pathlib")
+    skipped = _BOOKKEEPING.union(*(vars(base).get("__slots__", ()) for base in paths))
     found: list[Any] = [_aliases(cls)]
     for member in cls.__members__.values():
         attributes = {name: value for name, value in _own_code.fields_of(member).items() if name not in skipped}

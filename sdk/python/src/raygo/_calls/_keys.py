@@ -217,7 +217,17 @@ class _Pickled(Key):
             self._add("an import", lambda: self.remembered(key, _Imported, follow))
 
 
-class _Put(_Pickled):
+class _Given(_Pickled):
+    """Follows a value that a call is given. A `Formatter` there is an input, while in a global it serves a logger."""
+
+    def _of_instance(self, value: Any) -> bytes:
+        if issubclass(type(value), getattr(sys.modules.get("logging"), "Formatter", ())):
+            fields = _own_code.fields_of(value)
+            return self._ordered("formatter", [type(value), fields, _own_code.fields_of(fields.get("_style"))])
+        return super()._of_instance(value)
+
+
+class _Put(_Given):
     """Follows a value that was put. The globals of its functions are copies, and may be large."""
 
     def __init__(self, session: Session, context: Context) -> None:
@@ -254,7 +264,7 @@ class _Put(_Pickled):
         return value if walk.refs else digest
 
 
-class _Arguments(_Pickled):
+class _Arguments(_Given):
     """Follows the arguments of one call. A script's class is remembered together with the hash of its pickle."""
 
     def __init__(self, session: Session, context: Context) -> None:
