@@ -17,8 +17,9 @@ import (
 const (
 	// suspectIdle is how long a suspect peer stands idle before each such retry.
 	suspectIdle = 2 * time.Second
-	// unansweredMost is how long a last attempt waits for a peer's answer. By then a silent one counts as unreachable.
-	unansweredMost = 10 * time.Second
+	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
+	// silent one counts as unreachable.
+	unansweredMost = 30 * time.Second
 
 	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
 	// applies if another peer runs its function, and the second if another peer runs other tasks of its job.
@@ -104,13 +105,16 @@ func (cl *Class) askUntriedPeers(t *ready.Ticket) {
 	peers := cl.feasible()
 	for _, p := range peers[:min(len(peers), askAtMost)] {
 		to := cl.targetAt(p)
-		if hasFailedAt(t, p) || !to.askedAt.IsZero() || to.bidAt.After(t.Failures.FirstAt) {
+		if hasFailedAt(t, p) || to.owesAnswer() || to.bidAt.After(t.Failures.FirstAt) {
 			continue
 		}
 		to.askedAt = cl.pl.step.Now
 		to.call(&msg.Call{Want: min(cl.Len(), msg.MaxWant), Overdue: to.claimed && to.callStands()})
 	}
 }
+
+// owesAnswer reports whether the peer has not answered askUntriedPeers, and may still do so.
+func (to *target) owesAnswer() bool { return to.class.pl.step.Now.Sub(to.askedAt) < unansweredMost }
 
 func hasFailedAt(t *ready.Ticket, p *peer) bool {
 	return t.Failures != nil && slices.Contains(t.Failures.Peers, p.id)
@@ -145,8 +149,7 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
 	mayBeSilent := func(p *peer) bool {
 		to := cl.targets[p]
-		isAsked := to != nil && cl.pl.step.Now.Sub(to.askedAt) < unansweredMost
-		return isAsked && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
+		return to != nil && to.owesAnswer() && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
 	}
 	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining) || cl.hasPeer(mayBeSilent)
 }

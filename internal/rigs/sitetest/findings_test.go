@@ -162,6 +162,23 @@ func TestRetriesWaitForAHealthyPeerThatHasJustFallenSilent(t *testing.T) {
 	})
 }
 
+// A silence takes longest to notice if a third peer still reaches the silent one.
+func TestRetriesWaitForAHealthyPeerWhoseLinkHasJustBroken(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		d := &drillSite{site: s}
+		d.Start("a", drill.Server)
+		d.Start("b", drill.Server)
+		d.Start("laptop", drill.Transient)
+		d.Meet()
+		ctx, _ := s.mustSession("a")
+		mend := d.BreakLink("a", "b")
+		ref := readAt.Remote(ctx, s.id("a"))
+		time.Sleep(40 * time.Second)
+		mend()
+		got(ctx, s, ref)
+	})
+}
+
 // The laptop has a copy of the job's log, and learns of the end from the other follower's copy.
 func TestAProgramThatIsCutOffFromItsOwnerAloneIsToldWhyItsJobEnded(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
