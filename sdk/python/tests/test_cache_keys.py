@@ -642,3 +642,28 @@ def test_a_formatter_counts_as_an_argument_and_not_as_part_of_a_logger(project):
     for calls in (["show"] * 4, []):
         assert project.run(script) == calls
         assert project.out.split() == ["a", "a:hi", "b", "b:hi"]
+
+
+def test_a_file_that_a_value_reads_while_it_is_unpickled_counts(project):
+    module = """
+    import pathlib
+    class Named:
+        def __init__(self, name): self.name, self.text = name, pathlib.Path(f"{name}.txt").read_text()
+        def __reduce__(self): return Named, (self.name,)
+    """
+    script = """
+    from named import Named
+    use = cached(lambda it, way: ran(way) or it.text)
+    made = cached(lambda: Named("a")).remote()
+    refs = [use.remote(Named("a"), "value"), use.remote(raygo.put(Named("a")), "put"), use.remote(made, "ref")]
+    GLOBAL = Named("a")
+    of_global = cached(lambda way: ran(way) or GLOBAL.text)
+    print(*raygo.get(refs), *[raygo.get(of_global.remote(f"global{n}")) for n in range(4)])
+    raygo.get(use.remote(Named("b"), "other"))
+    """
+    write(project.folder, {"named.py": textwrap.dedent(module), "b.txt": "same"})
+    ways = ["global0", "global1", "global2", "global3", "put", "ref", "value"]
+    for text, calls in (("1", sorted([*ways, "other"])), ("1", []), ("22", ways)):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out.split() == [text] * 7

@@ -201,11 +201,14 @@ class Task(Attempt):
                 self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
                 return
             self._loading_refs = call.use
+            if not self.cls.go and self.cls.signature not in self._functions.by_signature:
+                given, values = self._parsed
+                call.load_function(lambda: self._import(given, values))
         function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
-        given = [enumerate(args), kwargs.items()] if self._memo else []
-        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in given]
+        slots = [enumerate(args), kwargs.items()] if self._memo else []
+        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in slots]
         call.run(function.call, args, kwargs, by_value, lambda result: self._return(function, result))
         if self._memo:
             self._note = call.note(self.id)

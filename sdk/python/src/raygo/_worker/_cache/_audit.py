@@ -22,7 +22,7 @@ from raygo._calls import _own_code, _paths, _top_level
 from raygo._env import _edits, _runtime_env, _search
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
-from raygo._worker._cache._retained import Stack
+from raygo._worker._cache._retained import IMPORTING, Stack
 
 _GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
 _STARTS = frozenset(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"))
@@ -77,6 +77,7 @@ class Use:
         self.appended: set[str] = set()
         self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
+        self.unpickled: set[str] = set()  # those of `read` that the loading of a value has read, outside of any import
         self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
@@ -137,6 +138,14 @@ class Use:
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 
+    def add_unpickled(self, loading: Use) -> None:
+        """Count the files as read that the function or the arguments have opened while they were unpickled."""
+        for path in loading.unpickled - loading.written:
+            self.read.setdefault(path, loading.read[path])
+            self.unpickled.add(path)
+            self.has_relative |= loading.has_relative
+        self.listed |= loading.listed & loading.unpickled
+
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
         retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
@@ -180,6 +189,9 @@ class Use:
             if self.on_query:
                 names = re.findall(_QUERIED.decode() + r"(\w+)", args[0].decode(errors="replace"))
                 self.on_query(names, _frames_from(frame))
+            return
+        if self.function is None and self._outer and event not in _STARTS and _is_unpickling(_frames_from(frame)):
+            self._outer.note(event, args, frame)  # The value of a ref is loaded as the other arguments are.
             return
         if event in _STARTS:
             self.has_subprocess = True
@@ -270,6 +282,8 @@ class Use:
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
+        if self.function is IMPORTING and _is_unpickling(frames):
+            self.unpickled.add(path)
         site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
         if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
             of_call = _frames_from(sys._current_frames().get(self._thread))
@@ -313,6 +327,12 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
         frames.append(frame)
         frame = frame.f_back
     return frames
+
+
+def _is_unpickling(frames: list[FrameType]) -> bool:
+    """Say whether what runs during a call's loading is a value's own code, and neither raygo nor an import."""
+    opener = str(frames[0].f_globals.get("__name__")) if frames else "raygo"
+    return opener.partition(".")[0] != "raygo" and all(frame.f_code.co_name != "<module>" for frame in frames)
 
 
 def retain(use: Use) -> None:

@@ -42,8 +42,6 @@ class Stack:
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
         self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
-        if function is IMPORTING:  # A member in a ref is only its value, and a worker runs its constructor again.
-            self._is_kept |= any(frame.f_globals.get("__name__") == "enum" for frame in frames)
         # Of a library's globals only the tables count, such as that of linecache.
         of_libraries = [
             frame.f_globals.get(name)
