@@ -202,8 +202,10 @@ func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
 	if t.Failures == nil || !cl.isLastTry(t) || cl.timing.failuresAt(p) == 0 {
 		return false
 	}
-	// A short outage must not fail the task. The grace period bounds that wait.
-	return cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
+	// A short outage must not fail the task. The grace period bounds that wait. Other tasks' bad inputs are no reason
+	// to wait, and a peer that has just returned is itself what the task waits for.
+	isDoubtful := hasFailedAt(t, p) || cl.timing.records[p].isSuspect() && !cl.isRecent(p.backAt)
+	return isDoubtful && cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
 }
 
 // staysWithInputs reports whether moving a retry's inputs to p would take long, while nothing but its own failure

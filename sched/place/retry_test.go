@@ -63,6 +63,28 @@ func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
 	}
 }
 
+func TestALastAttemptTakesAnUntriedPeerAtWhichOtherTasksHaveFailed(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 1})
+	r.pl.Awaited = func(string) bool { return true }
+	r.pl.PeerDown("b")
+	untried := r.pl.peers["a"]
+	retry := r.failAt(&r.pl.self, 1)
+	r.failAt(untried, 1)
+	if r.cl.failuresBar(retry, untried) {
+		t.Error("after one bad input there, it waits for the unreachable peer")
+	}
+	r.failAt(untried, shortestRun)
+	r.pass(time.Second)
+	if !r.cl.failuresBar(retry, untried) {
+		t.Error("it goes to a suspect peer")
+	}
+	untried.backAt = r.step.Now
+	if r.cl.failuresBar(retry, untried) {
+		t.Error("it shuns the peer that has just returned")
+	}
+}
+
 func TestAPeersRateOfFailuresForgetsTheDistantPast(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	a := r.pl.peers["a"]

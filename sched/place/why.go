@@ -20,6 +20,9 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	n := nodeOf(t)
 	switch {
 	case cl.AtLimit() || cl.Infeasible() != "":
+	case t.Failures != nil && cl.isLastTry(t) && cl.awaitsUntriedPeer(t):
+		return "it has failed at peer " + strings.Join(t.Failures.Peers, " and ") +
+			", and keeps its last attempt for a peer that does not answer, or has just returned"
 	case t.Failures != nil && cl.hasUntriedPeer(t):
 		return "it has failed at peer " + strings.Join(t.Failures.Peers, " and ") + ", and waits for capacity elsewhere"
 	case !isPooled(t):
