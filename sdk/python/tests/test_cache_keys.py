@@ -644,11 +644,11 @@ def test_a_formatter_counts_as_an_argument_and_not_as_part_of_a_logger(project):
         assert project.out.split() == ["a", "a:hi", "b", "b:hi"]
 
 
-def test_a_file_that_a_value_reads_while_it_is_unpickled_counts(project):
+@pytest.mark.parametrize("mode", ["r", "r+"])
+def test_a_file_that_an_argument_reads_while_it_is_unpickled_counts(project, mode):
     module = """
-    import pathlib
     class Named:
-        def __init__(self, name): self.name, self.text = name, pathlib.Path(f"{name}.txt").read_text()
+        def __init__(self, name): self.name, self.text = name, open(f"{name}.txt", "MODE").read()
         def __reduce__(self): return Named, (self.name,)
     """
     script = """
@@ -656,14 +656,33 @@ def test_a_file_that_a_value_reads_while_it_is_unpickled_counts(project):
     use = cached(lambda it, way: ran(way) or it.text)
     made = cached(lambda: Named("a")).remote()
     refs = [use.remote(Named("a"), "value"), use.remote(raygo.put(Named("a")), "put"), use.remote(made, "ref")]
-    GLOBAL = Named("a")
-    of_global = cached(lambda way: ran(way) or GLOBAL.text)
-    print(*raygo.get(refs), *[raygo.get(of_global.remote(f"global{n}")) for n in range(4)])
+    print(*raygo.get(refs))
     raygo.get(use.remote(Named("b"), "other"))
     """
-    write(project.folder, {"named.py": textwrap.dedent(module), "b.txt": "same"})
-    ways = ["global0", "global1", "global2", "global3", "put", "ref", "value"]
+    write(project.folder, {"named.py": textwrap.dedent(module).replace("MODE", mode), "b.txt": "same"})
+    ways = ["put", "ref", "value"]
     for text, calls in (("1", sorted([*ways, "other"])), ("1", []), ("22", ways)):
         write(project.folder, {"a.txt": text})
         assert project.run(script) == calls
-        assert project.out.split() == [text] * 7
+        assert project.out.split() == [text] * 3
+
+
+def test_a_file_that_a_global_reads_while_it_is_unpickled_counts(project):
+    module = """
+    class Vocabulary:
+        def __getstate__(self): return "a"
+        def __setstate__(self, name): self.text = open(f"{name}.txt").read()
+        def get(self): return self.text
+    """
+    script = """
+    import words
+    WORDS = words.Vocabulary()
+    def look(n): return ran("look") or WORDS.get()
+    raygo.get(raygo.remote(look).remote(0))
+    print(*[raygo.get(cached(look).options(name=f"part{n}").remote(n)) for n in range(3)])
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module)})
+    for text, calls in (("1", 4), ("1", 1), ("22", 4)):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == ["look"] * calls
+        assert project.out.split() == [text] * 3

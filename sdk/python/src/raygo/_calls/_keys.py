@@ -220,12 +220,8 @@ class _Pickled(Key):
 class _Given(_Pickled):
     """Follows a value that a call is given. A `Formatter` there is an input, while in a global it serves a logger."""
 
-    def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:
-        if not _is_formatter(scope.get(chain[0])):
-            super()._global(scope, chain)
-
     def _of_instance(self, value: Any) -> bytes:
-        if _is_formatter(value):
+        if issubclass(type(value), getattr(sys.modules.get("logging"), "Formatter", ())):
             fields = _own_code.fields_of(value)
             return self._ordered("formatter", [type(value), fields, _own_code.fields_of(fields.get("_style"))])
         return super()._of_instance(value)
@@ -306,10 +302,6 @@ class _HintedArguments(Hinted):
         if not state:
             return super()._of_class(cls)
         return self._arguments.remembered(("hinted", cls, state), lambda *_: Hinted(lambda _ref: b"ref"), lambda _: cls)
-
-
-def _is_formatter(value: Any) -> bool:
-    return issubclass(type(value), getattr(sys.modules.get("logging"), "Formatter", ()))
 
 
 def _kept(table: dict[Any, _T], key: Hashable, make: Callable[[], _T]) -> _T:

@@ -103,6 +103,8 @@ class Task(Attempt):
     _note = b""
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
     _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+    # The worker keeps a function's globals, and with them the files that their unpickling has read.
+    _on_function_loaded: Callable[[], None] | None = None
     _ref_slots: Container[int | str] = ()  # the positions and keywords of a cached call's arguments that are refs
     begun = False  # the function was called
     is_constructed = False  # it is a constructor that has made its actor
@@ -194,6 +196,7 @@ class Task(Attempt):
         from raygo._worker._cache._call import Call  # other workers start faster without it
 
         call = Call(self.cls.memo)
+        self._on_function_loaded = call.use.retain_inputs
         if self.cls.memo is not None:
             self._parsed = self._parse()
             if digest := call.confirm(self._memo):
@@ -201,14 +204,11 @@ class Task(Attempt):
                 self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
                 return
             self._loading_refs = call.use
-            if not self.cls.go and self.cls.signature not in self._functions.by_signature:
-                given, values = self._parsed
-                call.load_function(lambda: self._import(given, values))
         function, args, kwargs = call.load(self._begin)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
-        slots = [enumerate(args), kwargs.items()] if self._memo else []
-        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in slots]
+        given = [enumerate(args), kwargs.items()] if self._memo else []
+        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in given]
         call.run(function.call, args, kwargs, by_value, lambda result: self._return(function, result))
         if self._memo:
             self._note = call.note(self.id)
@@ -349,6 +349,8 @@ class Task(Attempt):
             self.unloadable = error
             what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"
             raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
+        if self._on_function_loaded:
+            self._on_function_loaded()
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.go:

@@ -22,7 +22,7 @@ from raygo._calls import _own_code, _paths, _top_level
 from raygo._env import _edits, _runtime_env, _search
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MAX_FILES, Version
-from raygo._worker._cache._retained import IMPORTING, Stack
+from raygo._worker._cache._retained import Stack
 
 _GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
 _STARTS = frozenset(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"))
@@ -71,13 +71,14 @@ _current: Use | None = None
 class Use:
     """What one call has done to files, in any thread. All paths are absolute."""
 
-    def __init__(self) -> None:
+    def __init__(self, of_call: Use | None = None) -> None:
+        """If this is the loading of a call, `of_call` gets what its values do while they are unpickled."""
+        self._of_call = of_call
         self.read: dict[str, Version] = {}  # each as it was when it was first opened
         self.written: set[str] = set()
         self.appended: set[str] = set()
         self.may_have_read: dict[str, Version] = {}  # those of them that were opened with "a+"
         self.listed: set[str] = set()
-        self.unpickled: set[str] = set()  # those of `read` that the loading of a value has read, outside of any import
         self.missing: set[str] = set()  # the files that its commands have named, and have not found or have removed
         # The user's importable classes and functions in the pickles that it has loaded, as "module:name".
         self.code: set[str] = set()
@@ -138,13 +139,15 @@ class Use:
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 
-    def add_unpickled(self, loading: Use) -> None:
-        """Count the files as read that the function or the arguments have opened while they were unpickled."""
-        for path in loading.unpickled - loading.written:
-            self.read.setdefault(path, loading.read[path])
-            self.unpickled.add(path)
-            self.has_relative |= loading.has_relative
-        self.listed |= loading.listed & loading.unpickled
+    def retain_inputs(self) -> None:
+        """Have later calls depend on the files so far. One that was opened for writing is an input if it has data."""
+        global has_relative
+        opened = {path: _conditions.version(path) for path in self.written}
+        inputs = self.inputs() | {path: version for path, version in opened.items() if version and version[0]}
+        for path, version in inputs.items():
+            if len(retained) <= MAX_FILES:
+                retained.setdefault(path, version)
+                has_relative |= self.has_relative
 
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
@@ -190,13 +193,17 @@ class Use:
                 names = re.findall(_QUERIED.decode() + r"(\w+)", args[0].decode(errors="replace"))
                 self.on_query(names, _frames_from(frame))
             return
-        if self.function is None and self._outer and event not in _STARTS and _is_unpickling(_frames_from(frame)):
-            self._outer.note(event, args, frame)  # The value of a ref is loaded as the other arguments are.
-            return
+        is_loading = self._of_call is not None or self.function is None
+        if is_loading and _is_unpickling(_frames_from(frame)):
+            (self._of_call or self)._note_access(event, args, frame)
+        elif self.function is not None:
+            self._note_access(event, args, frame)
+        elif event in _STARTS:
+            self.has_subprocess = True
+
+    def _note_access(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         if event in _STARTS:
             self.has_subprocess = True
-            if self.function is None:
-                return
             if event == "os.system":
                 self._note_command([args[0]], None, frame)
             elif event == "subprocess.Popen":
@@ -211,7 +218,7 @@ class Use:
             frame = frame.f_back
         is_link = event in ("os.rename", "os.link", "os.symlink")
         given, opener = args[is_link] or ".", str(frame.f_globals.get("__name__"))
-        if self.function is None or isinstance(args[is_link], int):
+        if isinstance(args[is_link], int):
             return
         if opener.startswith(_HOUSEKEEPERS):
             opener = _user_of_loader(frame)
@@ -282,8 +289,6 @@ class Use:
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
-        if self.function is IMPORTING and _is_unpickling(frames):
-            self.unpickled.add(path)
         site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
         if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
             of_call = _frames_from(sys._current_frames().get(self._thread))
@@ -291,7 +296,8 @@ class Use:
         codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
         if codes not in self._stacks:
             self._stacks[codes] = Stack(frames, self.function), set()
-        self._sites.setdefault(site, set()).add(path)
+        if self.function is not None:  # A call that unpickles other arguments has skipped nothing.
+            self._sites.setdefault(site, set()).add(path)
         if path not in self.read or path in self._overwritten:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
@@ -331,8 +337,10 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
 
 def _is_unpickling(frames: list[FrameType]) -> bool:
     """Say whether what runs during a call's loading is a value's own code, and neither raygo nor an import."""
-    opener = str(frames[0].f_globals.get("__name__")) if frames else "raygo"
-    return opener.partition(".")[0] != "raygo" and all(frame.f_code.co_name != "<module>" for frame in frames)
+    modules = [str(frame.f_globals.get("__name__")) for frame in frames]
+    if not modules or modules[0].startswith("raygo.") or any(name.startswith("raygo._env") for name in modules):
+        return False
+    return not any(frame.f_code.co_name in ("<module>", "_find_and_load") for frame in frames)
 
 
 def retain(use: Use) -> None:

@@ -51,7 +51,6 @@ class _Function:
         self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
         self.parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
         self._was_loaded = False
-        self.unpickling = _audit.Use()  # has the files that its globals have read when this worker loaded it
         # `Queries.of_script` of one of its calls. Later ones may find that query's result in the function's globals.
         self.unseen_global = ""
 
@@ -88,26 +87,15 @@ class Call:
                 return hashlib.sha256(offer).digest()
         return b""
 
-    def load_function(self, loader: Callable[[], object]) -> None:
-        """Load a cached function. All its calls in this worker depend on the files that its unpickling reads."""
-        self._load(loader, self._function.unpickling)
-
     def load(self, loader: Callable[[], _T]) -> _T:
-        """Load the arguments, and the function if that is still missing."""
-        self.use.add_unpickled(self._function.unpickling)
-        return self._load(loader, self.use)
-
-    def _load(self, loader: Callable[[], _T], reader: _audit.Use) -> _T:
-        """A module may call a lazy loader of its own while it is imported."""
-        use = _audit.Use()
+        """Load the function and its arguments. A module may call a lazy loader of its own while it is imported."""
+        use = _audit.Use(self.use)
         use.function = IMPORTING
         try:
             with use:
                 return loader()
         finally:
             use.note_retained(set)
-            if self._function is not _UNCACHED:
-                reader.add_unpickled(use)
 
     def run(
         self, function: Callable[..., Any], args: Any, kwargs: Any, by_value: list[Any], finish: Callable[[Any], None]
