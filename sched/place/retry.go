@@ -142,11 +142,15 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 }
 
 // awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
-// One that has not answered askUntriedPeers counts too. So does one that has just returned, since it must rejoin the
-// job before it can bid.
+// One that has not answered askUntriedPeers counts too. So does one that has just returned and has not bid yet,
+// since it must rejoin the job first.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
-	isRejoining := func(p *peer) bool { return cl.isRecent(p.backAt) && !hasFailedAt(t, p) }
+	isRejoining := func(p *peer) bool {
+		to := cl.targets[p]
+		hasBid := to != nil && to.bidAt.After(p.backAt)
+		return cl.isRecent(p.backAt) && !hasBid && !hasFailedAt(t, p)
+	}
 	mayBeSilent := func(p *peer) bool {
 		to := cl.targets[p]
 		return to != nil && to.owesAnswer() && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
@@ -202,10 +206,8 @@ func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
 	if t.Failures == nil || !cl.isLastTry(t) || cl.timing.failuresAt(p) == 0 {
 		return false
 	}
-	// A short outage must not fail the task. The grace period bounds that wait. Other tasks' bad inputs are no reason
-	// to wait, and a peer that has just returned is itself what the task waits for.
-	isDoubtful := hasFailedAt(t, p) || cl.timing.records[p].isSuspect() && !cl.isRecent(p.backAt)
-	return isDoubtful && cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
+	// A short outage must not fail the task. The grace period bounds that wait.
+	return cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
 }
 
 // staysWithInputs reports whether moving a retry's inputs to p would take long, while nothing but its own failure

@@ -63,25 +63,21 @@ func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
 	}
 }
 
-func TestALastAttemptTakesAnUntriedPeerAtWhichOtherTasksHaveFailed(t *testing.T) {
+func TestALastAttemptWaitsForAReturnedPeerOnlyUntilThatBids(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	r.define(raygo.Options{MaxRetries: 1})
-	r.pl.Awaited = func(string) bool { return true }
-	r.pl.PeerDown("b")
-	untried := r.pl.peers["a"]
-	retry := r.failAt(&r.pl.self, 1)
-	r.failAt(untried, 1)
-	if r.cl.failuresBar(retry, untried) {
-		t.Error("after one bad input there, it waits for the unreachable peer")
+	r.push(1)
+	r.endStep()
+	a := r.pl.peers["a"]
+	r.pl.peers["b"].backAt = r.step.Now
+	retry := r.failAt(a, 1)
+	if !r.cl.awaitsUntriedPeer(retry) {
+		t.Error("it does not wait for the peer to rejoin")
 	}
-	r.failAt(untried, shortestRun)
-	r.pass(time.Second)
-	if !r.cl.failuresBar(retry, untried) {
-		t.Error("it goes to a suspect peer")
-	}
-	untried.backAt = r.step.Now
-	if r.cl.failuresBar(retry, untried) {
-		t.Error("it shuns the peer that has just returned")
+	r.pass(time.Millisecond)
+	r.bid("b", 0, 1)
+	if r.cl.awaitsUntriedPeer(retry) {
+		t.Error("it still waits, although the peer has answered")
 	}
 }
 

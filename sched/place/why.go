@@ -22,7 +22,7 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	case cl.AtLimit() || cl.Infeasible() != "":
 	case t.Failures != nil && cl.isLastTry(t) && cl.awaitsUntriedPeer(t):
 		return "it has failed at peer " + strings.Join(t.Failures.Peers, " and ") +
-			", and keeps its last attempt for a peer that does not answer, or has just returned"
+			", and waits for capacity elsewhere, or for a peer that does not answer"
 	case t.Failures != nil && cl.hasUntriedPeer(t):
 		return "it has failed at peer " + strings.Join(t.Failures.Peers, " and ") + ", and waits for capacity elsewhere"
 	case !isPooled(t):
