@@ -686,3 +686,37 @@ def test_a_file_that_a_global_reads_while_it_is_unpickled_counts(project):
         write(project.folder, {"a.txt": text})
         assert project.run(script) == ["look"] * calls
         assert project.out.split() == [text] * 3
+
+
+def test_a_model_that_an_argument_loads_once_counts_with_its_class(project):
+    module = """
+    import pickle
+    class Wrapper:
+        _loaded = {}
+        def __getstate__(self): return "model.pkl".split(".")
+        def __setstate__(self, parts):
+            if not self._loaded:
+                self._loaded["model"] = pickle.load(open(".".join(parts), "rb"))
+            self.model = self._loaded["model"]
+    """
+    script = """
+    import os, pickle, models, wrappers
+    if not os.path.exists("model.pkl") or os.path.exists("retrain"):
+        pickle.dump(models.Model(os.path.exists("retrain")), open("model.pkl", "wb"))
+    predict = cached(lambda wrapper, n: ran("predict") or wrapper.model.predict())
+    print(*[raygo.get(predict.remote(wrappers.Wrapper(), n)) for n in range(3)])
+    """
+    model = textwrap.dedent("""
+    class Model:
+        def __init__(self, weight): self.weight = weight
+        def predict(self): return self.weight + """)
+    write(project.folder, {"wrappers.py": textwrap.dedent(module)})
+    for files, calls, result in (
+        ({"models.py": model + "1"}, 3, "1"),
+        ({}, 0, "1"),
+        ({"models.py": model + "20"}, 3, "20"),
+        ({"retrain": ""}, 3, "21"),
+    ):
+        write(project.folder, files)
+        assert project.run(script) == ["predict"] * calls
+        assert project.out.split() == [result] * 3

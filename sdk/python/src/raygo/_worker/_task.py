@@ -103,8 +103,6 @@ class Task(Attempt):
     _note = b""
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
     _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-    # The worker keeps a function's globals, and with them the files that their unpickling has read.
-    _on_function_loaded: Callable[[], None] | None = None
     _ref_slots: Container[int | str] = ()  # the positions and keywords of a cached call's arguments that are refs
     begun = False  # the function was called
     is_constructed = False  # it is a constructor that has made its actor
@@ -196,7 +194,6 @@ class Task(Attempt):
         from raygo._worker._cache._call import Call  # other workers start faster without it
 
         call = Call(self.cls.memo)
-        self._on_function_loaded = call.use.retain_inputs
         if self.cls.memo is not None:
             self._parsed = self._parse()
             if digest := call.confirm(self._memo):
@@ -349,8 +346,6 @@ class Task(Attempt):
             self.unloadable = error
             what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"
             raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
-        if self._on_function_loaded:
-            self._on_function_loaded()
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.go:

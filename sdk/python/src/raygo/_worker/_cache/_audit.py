@@ -72,7 +72,7 @@ class Use:
     """What one call has done to files, in any thread. All paths are absolute."""
 
     def __init__(self, of_call: Use | None = None) -> None:
-        """If this is the loading of a call, `of_call` gets what its values do while they are unpickled."""
+        """If this is the loading of a call, what its values do while they are unpickled counts for `of_call` too."""
         self._of_call = of_call
         self.read: dict[str, Version] = {}  # each as it was when it was first opened
         self.written: set[str] = set()
@@ -139,16 +139,6 @@ class Use:
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 
-    def retain_inputs(self) -> None:
-        """Have later calls depend on the files so far. One that was opened for writing is an input if it has data."""
-        global has_relative
-        opened = {path: _conditions.version(path) for path in self.written}
-        inputs = self.inputs() | {path: version for path, version in opened.items() if version and version[0]}
-        for path, version in inputs.items():
-            if len(retained) <= MAX_FILES:
-                retained.setdefault(path, version)
-                has_relative |= self.has_relative
-
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
         retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
@@ -164,17 +154,21 @@ class Use:
                 imported.setdefault(path, self.read[path])
         return True
 
-    def note_skipped(self, named: set[str]) -> None:
+    def note_skipped(self) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""
         global has_relative
-        if len(_read_at) >= _MAX_FUNCTIONS:
-            _read_at.clear()
-        earlier = _read_at.setdefault(id(self.function), {})
+        earlier = _read_at.get(id(self.function), {})
         for site in earlier.keys() - self._sites.keys():
             files = earlier.pop(site)
             for path in files if len(files) < _FEW and len(retained) <= MAX_FILES else ():
                 retained.setdefault(path, files[path])
                 has_relative |= path.startswith(os.getcwd())
+
+    def note_sites(self, named: set[str]) -> None:
+        """Remember where it has read files that its arguments have not `named`, for `note_skipped`."""
+        if len(_read_at) >= _MAX_FUNCTIONS:
+            _read_at.clear()
+        earlier = _read_at.setdefault(id(self.function), {})
         for site, paths in self._sites.items():
             files = earlier.setdefault(site, {})
             for path in itertools.islice(paths - named - self._overwritten, _FEW - len(files)):
@@ -182,6 +176,8 @@ class Use:
 
     def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         """Take an audit event that the code in `frame` has caused."""
+        if self._of_call and _is_code_of_value(frame):
+            self._of_call.note(event, args, frame)
         if event == "pickle.find_class":
             if args[0] != "__main__" and _is_own_module(args[0]):
                 self.code.add(f"{args[0]}:{args[1]}")
@@ -193,17 +189,11 @@ class Use:
                 names = re.findall(_QUERIED.decode() + r"(\w+)", args[0].decode(errors="replace"))
                 self.on_query(names, _frames_from(frame))
             return
-        is_loading = self._of_call is not None or self.function is None
-        if is_loading and _is_unpickling(_frames_from(frame)):
-            (self._of_call or self)._note_access(event, args, frame)
-        elif self.function is not None:
-            self._note_access(event, args, frame)
-        elif event in _STARTS:
-            self.has_subprocess = True
-
-    def _note_access(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
+        is_ignored = self.function is None and not _is_code_of_value(frame)
         if event in _STARTS:
             self.has_subprocess = True
+            if is_ignored:
+                return
             if event == "os.system":
                 self._note_command([args[0]], None, frame)
             elif event == "subprocess.Popen":
@@ -218,7 +208,7 @@ class Use:
             frame = frame.f_back
         is_link = event in ("os.rename", "os.link", "os.symlink")
         given, opener = args[is_link] or ".", str(frame.f_globals.get("__name__"))
-        if isinstance(args[is_link], int):
+        if is_ignored or isinstance(args[is_link], int):
             return
         if opener.startswith(_HOUSEKEEPERS):
             opener = _user_of_loader(frame)
@@ -289,15 +279,16 @@ class Use:
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
-        site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
+        # raygo unpickles a value in several ways, which are all one place.
+        way = [each for each in frames if not str(each.f_globals.get("__name__")).startswith("raygo._objects")]
+        site = tuple([(each.f_code.co_name, each.f_lineno) for each in way])
         if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
             of_call = _frames_from(sys._current_frames().get(self._thread))
             frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
         codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
         if codes not in self._stacks:
             self._stacks[codes] = Stack(frames, self.function), set()
-        if self.function is not None:  # A call that unpickles other arguments has skipped nothing.
-            self._sites.setdefault(site, set()).add(path)
+        self._sites.setdefault(site, set()).add(path)
         if path not in self.read or path in self._overwritten:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
@@ -335,12 +326,15 @@ def _frames_from(frame: FrameType | None) -> list[FrameType]:
     return frames
 
 
-def _is_unpickling(frames: list[FrameType]) -> bool:
-    """Say whether what runs during a call's loading is a value's own code, and neither raygo nor an import."""
-    modules = [str(frame.f_globals.get("__name__")) for frame in frames]
-    if not modules or modules[0].startswith("raygo.") or any(name.startswith("raygo._env") for name in modules):
+def _is_code_of_value(frame: FrameType) -> bool:
+    """Say whether what runs during a call's loading is like a `__setstate__`, and neither raygo nor an import."""
+    if str(frame.f_globals.get("__name__")).startswith("raygo."):
         return False
-    return not any(frame.f_code.co_name in ("<module>", "_find_and_load") for frame in frames)
+    return not any(
+        each.f_code.co_name in ("<module>", "_find_and_load")
+        or str(each.f_globals.get("__name__")).startswith("raygo._env")
+        for each in _frames_from(frame)
+    )
 
 
 def retain(use: Use) -> None:

@@ -96,6 +96,7 @@ class Call:
                 return loader()
         finally:
             use.note_retained(set)
+            self.use.retain_code()  # The worker keeps the function's globals, which may have loaded a pickle.
 
     def run(
         self, function: Callable[..., Any], args: Any, kwargs: Any, by_value: list[Any], finish: Callable[[Any], None]
@@ -109,6 +110,8 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
+        if use.read and not is_cached:  # Its globals are loaded only once, and it may also be called with a version.
+            use.note_sites(set())
         queries = Queries(use, self._function.parts, by_value, self._has_refs)
         use.on_query = queries.note if is_cached else None
         sure, others = _paths_in([*args, *kwargs.values()] if is_cached else [])
@@ -139,7 +142,8 @@ class Call:
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
-                use.note_skipped(paths)
+                use.note_skipped()
+                use.note_sites(paths)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
