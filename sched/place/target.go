@@ -30,7 +30,7 @@ type target struct {
 	bid   msg.Bid
 	bidAt time.Time
 
-	// askedAt is when a last attempt has asked the peer for a sign of life. A bid resets it: see owesAnswer.
+	// askedAt is when a last attempt has asked the peer for a sign of life. Class.Bid resets it.
 	askedAt time.Time
 
 	// offered counts the slots that bids have promised, and that no task was sent for.
