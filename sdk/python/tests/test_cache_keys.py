@@ -667,11 +667,12 @@ def test_a_file_that_an_argument_reads_while_it_is_unpickled_counts(project, mod
         assert project.out.split() == [text] * 3
 
 
-def test_a_file_that_a_global_reads_while_it_is_unpickled_counts(project):
+@pytest.mark.parametrize("mode", ["r", "r+"])
+def test_a_file_that_a_global_reads_while_it_is_unpickled_counts(project, mode):
     module = """
     class Vocabulary:
         def __getstate__(self): return "a"
-        def __setstate__(self, name): self.text = open(f"{name}.txt").read()
+        def __setstate__(self, name): self.text = open(f"{name}.txt", "MODE").read()
         def get(self): return self.text
     """
     script = """
@@ -681,7 +682,7 @@ def test_a_file_that_a_global_reads_while_it_is_unpickled_counts(project):
     raygo.get(raygo.remote(look).remote(0))
     print(*[raygo.get(cached(look).options(name=f"part{n}").remote(n)) for n in range(3)])
     """
-    write(project.folder, {"words.py": textwrap.dedent(module)})
+    write(project.folder, {"words.py": textwrap.dedent(module).replace("MODE", mode)})
     for text, calls in (("1", 4), ("1", 1), ("22", 4)):
         write(project.folder, {"a.txt": text})
         assert project.run(script) == ["look"] * calls

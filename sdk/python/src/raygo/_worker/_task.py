@@ -103,6 +103,7 @@ class Task(Attempt):
     _note = b""
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
     _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+    _files_so_far: Callable[[], object] | None = None
     _ref_slots: Container[int | str] = ()  # the positions and keywords of a cached call's arguments that are refs
     begun = False  # the function was called
     is_constructed = False  # it is a constructor that has made its actor
@@ -194,6 +195,7 @@ class Task(Attempt):
         from raygo._worker._cache._call import Call  # other workers start faster without it
 
         call = Call(self.cls.memo)
+        self._files_so_far = call.files_so_far
         if self.cls.memo is not None:
             self._parsed = self._parse()
             if digest := call.confirm(self._memo):
@@ -202,6 +204,8 @@ class Task(Attempt):
                 return
             self._loading_refs = call.use
         function, args, kwargs = call.load(self._begin)
+        if function.files and self.cls.memo is not None:
+            call.use.add_files(function.files)
         if self.cls.go:  # Its caller cannot compare its code.
             call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
         given = [enumerate(args), kwargs.items()] if self._memo else []
@@ -346,6 +350,8 @@ class Task(Attempt):
             self.unloadable = error
             what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"
             raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
+        if self._files_so_far:
+            function = function._replace(files=self._files_so_far())
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.go:

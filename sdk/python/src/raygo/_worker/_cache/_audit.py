@@ -92,7 +92,7 @@ class Use:
         self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
-        self.function: object = None  # None until its arguments are loaded
+        self.function: object = None  # None until its arguments are loaded. Only their own code counts by then.
         self._overwritten: set[str] = set()  # the written ones that were not read afterwards
         self._sites: dict[_Site, set[str]] = {}
         self._outer: Use | None = None
@@ -139,6 +139,15 @@ class Use:
                         table.setdefault(path, self.read[path])
                         has_relative |= self.has_relative
 
+    def add_files(self, other: Use) -> None:
+        """Count the files that another has used so far."""
+        self.read = other.read | self.read
+        self.written |= other.written
+        self.listed |= other.listed
+        self.missing |= other.missing
+        self.has_relative |= other.has_relative
+        self.problem = self.problem or other.problem
+
     def retain_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
         retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
@@ -154,21 +163,17 @@ class Use:
                 imported.setdefault(path, self.read[path])
         return True
 
-    def note_skipped(self) -> None:
+    def note_skipped(self, named: set[str]) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""
         global has_relative
-        earlier = _read_at.get(id(self.function), {})
+        if len(_read_at) >= _MAX_FUNCTIONS:
+            _read_at.clear()
+        earlier = _read_at.setdefault(id(self.function), {})
         for site in earlier.keys() - self._sites.keys():
             files = earlier.pop(site)
             for path in files if len(files) < _FEW and len(retained) <= MAX_FILES else ():
                 retained.setdefault(path, files[path])
                 has_relative |= path.startswith(os.getcwd())
-
-    def note_sites(self, named: set[str]) -> None:
-        """Remember where it has read files that its arguments have not `named`, for `note_skipped`."""
-        if len(_read_at) >= _MAX_FUNCTIONS:
-            _read_at.clear()
-        earlier = _read_at.setdefault(id(self.function), {})
         for site, paths in self._sites.items():
             files = earlier.setdefault(site, {})
             for path in itertools.islice(paths - named - self._overwritten, _FEW - len(files)):

@@ -98,6 +98,14 @@ class Call:
             use.note_retained(set)
             self.use.retain_code()  # The worker keeps the function's globals, which may have loaded a pickle.
 
+    def files_so_far(self) -> _audit.Use | None:
+        """Return what a function's globals have opened while they were unpickled. Each of its calls depends on that."""
+        if not (self.use.read or self.use.written):
+            return None
+        files = _audit.Use()
+        files.add_files(self.use)
+        return files
+
     def run(
         self, function: Callable[..., Any], args: Any, kwargs: Any, by_value: list[Any], finish: Callable[[Any], None]
     ) -> None:
@@ -110,8 +118,6 @@ class Call:
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
         use.function = function
-        if use.read and not is_cached:  # Its globals are loaded only once, and it may also be called with a version.
-            use.note_sites(set())
         queries = Queries(use, self._function.parts, by_value, self._has_refs)
         use.on_query = queries.note if is_cached else None
         sure, others = _paths_in([*args, *kwargs.values()] if is_cached else [])
@@ -142,8 +148,7 @@ class Call:
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
-                use.note_skipped()
-                use.note_sites(paths)
+                use.note_skipped(paths)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
