@@ -116,9 +116,7 @@ func (to *target) call(m *msg.Call) {
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads, m.Runs = cl.id, next.Depth, next.Reads, m.Overdue && cl.Runs()
 	m.Unawaited = next.Unawaited
-	if to.owesAnswer() || cl.retries.Len() > 0 && cl.isRejoining(to.peer) {
-		m.Quiet = false // A last attempt may be waiting for the answer.
-	}
+	m.Quiet = m.Quiet && !to.owesAnswer() // This call replaces the one that asked.
 	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
 	m.Excluded = cl.excludedPeers()

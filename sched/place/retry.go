@@ -146,18 +146,16 @@ func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
 // since it must rejoin the job first.
 func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
-	isRejoining := func(p *peer) bool { return cl.isRejoining(p) && !hasFailedAt(t, p) }
+	isRejoining := func(p *peer) bool {
+		to := cl.targets[p]
+		hasBid := to != nil && to.bidAt.After(p.backAt)
+		return cl.isRecent(p.backAt) && !hasBid && !hasFailedAt(t, p)
+	}
 	mayBeSilent := func(p *peer) bool {
 		to := cl.targets[p]
 		return to != nil && to.owesAnswer() && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
 	}
 	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining) || cl.hasPeer(mayBeSilent)
-}
-
-// isRejoining reports whether a peer has just returned, and has not bid since.
-func (cl *Class) isRejoining(p *peer) bool {
-	to := cl.targets[p]
-	return cl.isRecent(p.backAt) && (to == nil || !to.bidAt.After(p.backAt))
 }
 
 // awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that

@@ -162,24 +162,6 @@ func TestRetriesWaitForAHealthyPeerThatHasJustFallenSilent(t *testing.T) {
 	})
 }
 
-func TestALastAttemptStopsWaitingWhenAFullPeerReturns(t *testing.T) {
-	runSite(t, hosts.Config{}, func(s *site) {
-		s.cluster("second")
-		other, _ := s.mustSession("second")
-		slowTurn.Options(raygo.Strategy(raygo.NodeAffinity(s.id("second"), false))).Remote(other, time.Hour)
-		ctx, _ := s.mustSession("first")
-		time.Sleep(5 * time.Second)
-		s.Partition([]string{"second"})
-		ref := readNowhere.Remote(ctx)
-		time.Sleep(15 * time.Second)
-		s.Heal()
-		healed := time.Now()
-		if _, err := raygo.Get(ctx, ref); err == nil || time.Since(healed) > 20*time.Second {
-			t.Errorf("%s after the peer's return, the bad input gives %v", time.Since(healed), err)
-		}
-	})
-}
-
 // A silence takes longest to notice if a third peer still reaches the silent one.
 func TestRetriesWaitForAHealthyPeerWhoseLinkHasJustBroken(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
