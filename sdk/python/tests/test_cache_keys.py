@@ -721,3 +721,28 @@ def test_a_model_that_an_argument_loads_once_counts_with_its_class(project):
         write(project.folder, files)
         assert project.run(script) == ["predict"] * calls
         assert project.out.split() == [result] * 3
+
+
+@pytest.mark.parametrize("moment", ["get", "__setstate__"])
+def test_a_file_that_a_method_keeps_in_its_class_counts_for_other_functions(project, moment):
+    module = """
+    class Words:
+        _text = None
+        def __init__(self): self.language = "a"
+        @classmethod
+        def load(cls):
+            if cls._text is None:
+                cls._text = open(".".join(["a", "txt"])).read()
+        def __setstate__(self, state): "MOMENT" == "get" or self.load()
+        def get(self): return self.load() or self._text
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.get()).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.get()).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module).replace("MOMENT", moment)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"

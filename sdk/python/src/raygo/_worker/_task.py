@@ -203,7 +203,7 @@ class Task(Attempt):
                 self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
                 return
             self._loading_refs = call.use
-        function, args, kwargs = call.load(self._begin)
+        function, args, kwargs = call.load(self._begin, self.cls.signature not in self._functions.by_signature)
         if function.files and self.cls.memo is not None:
             call.use.add_files(function.files)
         if self.cls.go:  # Its caller cannot compare its code.

@@ -87,20 +87,19 @@ class Call:
                 return hashlib.sha256(offer).digest()
         return b""
 
-    def load(self, loader: Callable[[], _T]) -> _T:
+    def load(self, loader: Callable[[], _T], is_new_function: bool) -> _T:
         """Load the function and its arguments. A module may call a lazy loader of its own while it is imported."""
-        use = _audit.Use(self.use)
+        use = _audit.Use(self.use if is_new_function or self._function is not _UNCACHED else None)
         use.function = IMPORTING
         try:
             with use:
                 return loader()
         finally:
             use.note_retained(set)
-            self.use.retain_code()  # The worker keeps the function's globals, which may have loaded a pickle.
 
     def files_so_far(self) -> _audit.Use | None:
         """Return what a function's globals have opened while they were unpickled. Each of its calls depends on that."""
-        if not (self.use.read or self.use.written):
+        if not (self.use.read or self.use.written or self.use.code):
             return None
         files = _audit.Use()
         files.add_files(self.use)

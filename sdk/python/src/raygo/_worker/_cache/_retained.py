@@ -41,6 +41,7 @@ class Stack:
         self._codes = {frame.f_code for frame in frames}
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
+        self._classes = [_class_of_receiver(frame) for frame in own]
         self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
         # Of a library's globals only the tables count, such as that of linecache.
         of_libraries = [
@@ -62,6 +63,7 @@ class Stack:
         queue: list[Any] = [
             self._function,
             *(scope.get(name) for code, scope in self._scopes for name in (code.co_name, *code.co_names)),
+            *self._classes,
             *self._tables,
         ]
         marks: list[object] = []
@@ -110,6 +112,15 @@ class Stack:
         if str(kind.__module__).partition(".")[0] in _KEEP_NO_CONTENT:
             return []
         return [kind, *_own_code.fields_of(value).values()]
+
+
+def _class_of_receiver(frame: FrameType) -> type | None:
+    """Return the class whose attributes a method reaches through `self` or `cls`. An argument is not kept itself."""
+    code = frame.f_code
+    if not code.co_argcount:
+        return None
+    receiver = frame.f_locals.get(code.co_varnames[0])
+    return receiver if issubclass(type(receiver), type) else type(receiver)
 
 
 def _fullness(container: Any) -> tuple[int, int]:
