@@ -276,6 +276,8 @@ func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].
 
 func (h failoverHost) HasActors(id raygo.JobID) bool { return h.c.jobs[id].run.HasActors() }
 
+func (h failoverHost) HasDriver(id raygo.JobID) bool { return h.c.procs[h.c.jobs[id].driver] != nil }
+
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }
 

@@ -54,6 +54,8 @@ type Core interface {
 	Attempts(id raygo.JobID) []msg.Mark
 	// HasActors reports whether it has an actor of the job that is no proxy.
 	HasActors(id raygo.JobID) bool
+	// HasDriver reports whether the program that started the job is connected to it.
+	HasDriver(id raygo.JobID) bool
 	// Holdings lists the bundles of a job that it has.
 	Holdings(id raygo.JobID) []msg.Holding
 	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.

@@ -59,6 +59,7 @@ func (*rig) Move(raygo.JobID, string)           {}
 func (*rig) Introduce(string, msg.ClassID)      {}
 func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }
 func (*rig) HasActors(raygo.JobID) bool         { return false }
+func (*rig) HasDriver(raygo.JobID) bool         { return false }
 func (*rig) Questions(string) []msg.Request     { return nil }
 func (*rig) Holdings(raygo.JobID) []msg.Holding { return nil }
 func (*rig) Joined(string, bool)                {}

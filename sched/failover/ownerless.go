@@ -10,7 +10,7 @@ import (
 
 // A session without an owner that can commit keeps its job open for the time of an election. Then it closes the job,
 // since tasks can run again. The state of an actor cannot be had again, so a job with actors here stays open for as
-// long as it may be waiting for the peers with its log.
+// long as it may be waiting for the peers with its log. So does a job whose driver is here, while its owner answers.
 
 // maxEnded bounds Jobs.ended. The session of a job that is forgotten waits out its time.
 const maxEnded = 1 << 12
@@ -77,13 +77,16 @@ func (s *Session) logWaits() bool {
 			missing++
 		}
 	}
-	ownerSaysSo := s.joined && s.last.Stalled && missing > 0
-	return ownerSaysSo || 2*missing >= len(members)
+	return s.ownerIsStalled() && missing > 0 || 2*missing >= len(members)
 }
+
+// ownerIsStalled reports whether the owner is in reach, and says that it lacks a quorum.
+func (s *Session) ownerIsStalled() bool { return s.joined && s.last.Stalled }
 
 // timedOut acts when no owner has come before until.
 func (s *Session) timedOut() {
-	if s.HasNoLog() || !s.logWaits() || !s.f.core.HasActors(s.job) {
+	hasState := s.f.core.HasActors(s.job) || s.f.core.HasDriver(s.job) && s.ownerIsStalled()
+	if s.HasNoLog() || !s.logWaits() || !hasState {
 		s.giveUp("this peer has not reached its owner, peer " + s.owner + ", or any that has taken it over")
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -175,6 +176,27 @@ func TestRetriesWaitForAHealthyPeerWhoseLinkHasJustBroken(t *testing.T) {
 		ref := readAt.Remote(ctx, s.id("a"))
 		time.Sleep(40 * time.Second)
 		mend()
+		got(ctx, s, ref)
+	})
+}
+
+func TestALaptopsProgramWaitsWithAnOwnerThatLacksAQuorum(t *testing.T) {
+	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+		d := &drillSite{site: s}
+		d.Start("laptop", drill.Transient)
+		servers := []string{"a", "b", "c"}
+		for _, name := range servers {
+			d.Start(name, drill.Server)
+		}
+		d.Meet()
+		ctx, session := s.mustSession("laptop")
+		ref := slowTurn.Remote(ctx, time.Minute)
+		time.Sleep(10 * time.Second)
+		owner := s.settledJob(session.JobID()).PeerID
+		followers := slices.DeleteFunc(servers, func(name string) bool { return s.id(name) == owner })
+		s.Partition(followers[:1], followers[1:])
+		time.Sleep(4 * time.Minute)
+		s.Heal()
 		got(ctx, s, ref)
 	})
 }
