@@ -746,3 +746,28 @@ def test_a_file_that_a_method_keeps_in_its_class_counts_for_other_functions(proj
         write(project.folder, {"a.txt": text})
         assert project.run(script) == calls
         assert project.out == f"{text}\n"
+
+
+def test_a_file_that_a_singleton_keeps_counts_for_other_functions(project):
+    module = """
+    class Words:
+        _one = text = None
+        def __new__(cls):
+            cls._one = cls._one or super().__new__(cls)
+            return cls._one
+        def get(self, times):
+            given = locals()
+            self.text = self.text or open(".".join(["a", "txt"])).read()
+            assert sorted(given) == ["self", "times"]
+            return self.text * times
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.get(2)).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.get(1)).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"

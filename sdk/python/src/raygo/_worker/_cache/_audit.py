@@ -285,15 +285,16 @@ class Use:
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
-        site = tuple([(each.f_code.co_name, each.f_lineno) for each in frames])
+        # raygo unpickles a value in several ways, which are all one place.
+        way = [each for each in frames if not str(each.f_globals.get("__name__")).startswith("raygo._objects")]
+        site = tuple([(each.f_code.co_name, each.f_lineno) for each in way])
         if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
             of_call = _frames_from(sys._current_frames().get(self._thread))
             frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
         codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
         if codes not in self._stacks:
             self._stacks[codes] = Stack(frames, self.function), set()
-        if self.function is not None:  # A call that unpickles other values has skipped nothing.
-            self._sites.setdefault(site, set()).add(path)
+        self._sites.setdefault(site, set()).add(path)
         if path not in self.read or path in self._overwritten:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)

@@ -88,7 +88,10 @@ class Call:
         return b""
 
     def load(self, loader: Callable[[], _T], is_new_function: bool) -> _T:
-        """Load the function and its arguments. A module may call a lazy loader of its own while it is imported."""
+        """Load the function and its arguments. A module may call a lazy loader of its own while it is imported.
+
+        An uncached call needs the files of its unpickling only if its function is new, for `files_so_far`.
+        """
         use = _audit.Use(self.use if is_new_function or self._function is not _UNCACHED else None)
         use.function = IMPORTING
         try:

@@ -21,6 +21,10 @@ _MAX_VALUES = 2000  # of one look. It goes by breadth, so it leaves out what is 
 _MAX_ITEMS = 16  # of a container that are looked at, beside its length
 # The objects of these packages change as they are used.
 _KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
+_MAX_METHODS = 1024  # in `_owners`
+
+# The classes that have each method, by the id() of its code. That is kept, so that no other gets its id().
+_owners: dict[int, tuple[CodeType, list[type]]] = {}
 
 IMPORTING = object()  # stands for a task's function while that is being loaded
 
@@ -41,7 +45,7 @@ class Stack:
         self._codes = {frame.f_code for frame in frames}
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
-        self._classes = [_class_of_receiver(frame) for frame in own]
+        self._classes = [cls for code, scope in self._scopes for cls in _receivers(code, str(scope.get("__name__")))]
         self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
         # Of a library's globals only the tables count, such as that of linecache.
         of_libraries = [
@@ -63,8 +67,8 @@ class Stack:
         queue: list[Any] = [
             self._function,
             *(scope.get(name) for code, scope in self._scopes for name in (code.co_name, *code.co_names)),
-            *self._classes,
             *self._tables,
+            *(value for cls in self._classes for value in _data_of(cls)),
         ]
         marks: list[object] = []
         seen = set()
@@ -114,13 +118,37 @@ class Stack:
         return [kind, *_own_code.fields_of(value).values()]
 
 
-def _class_of_receiver(frame: FrameType) -> type | None:
-    """Return the class whose attributes a method reaches through `self` or `cls`. An argument is not kept itself."""
-    code = frame.f_code
-    if not code.co_argcount:
-        return None
-    receiver = frame.f_locals.get(code.co_varnames[0])
-    return receiver if issubclass(type(receiver), type) else type(receiver)
+def _receivers(code: CodeType, module: str) -> list[type]:
+    """Return the classes that a method may reach through `self` or `cls`.
+
+    Its frame is not asked: before Python 3.13, reading `f_locals` changes what the user's `locals()` has returned.
+    """
+    if not code.co_argcount or "." not in getattr(code, "co_qualname", "."):
+        return []
+    if id(code) not in _owners:
+        if len(_owners) >= _MAX_METHODS:
+            _owners.clear()
+        of_module = (cls for cls in _with_subclasses([object]) if vars(cls).get("__module__") == module)
+        # A private name is mangled.
+        _owners[id(code)] = code, [cls for cls in of_module if any(str(n).endswith(code.co_name) for n in vars(cls))]
+    return _with_subclasses(_owners[id(code)][1])
+
+
+def _with_subclasses(classes: list[type]) -> list[type]:
+    found = {id(cls): cls for cls in classes}
+    pending = list(classes)
+    while pending:
+        subclasses: list[type] = type.__subclasses__(pending.pop())
+        new = {id(cls): cls for cls in subclasses if id(cls) not in found}
+        found |= new
+        pending += new.values()
+    return list(found.values())
+
+
+def _data_of(cls: type) -> list[Any]:
+    """List the attributes of a class, its bases and its metaclass. A singleton is among them."""
+    own = [base for base in (*cls.__mro__, type(cls)) if _own_code.is_own(base.__module__)]
+    return [value for base in own for name, value in list(vars(base).items()) if _own_code.is_attribute(name, value)]
 
 
 def _fullness(container: Any) -> tuple[int, int]:
