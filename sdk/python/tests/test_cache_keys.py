@@ -417,6 +417,7 @@ def test_the_attributes_of_an_enum_s_members_count(project):
             return member
     class Unit(Factor, enum.Enum):
         MILE = "mi", FACTOR
+        def __reduce_ex__(self, protocol): return Unit, (self.value,)  # Python 3.10 needs it.
     """
     script = """
     from models import Model, Unit
@@ -552,6 +553,7 @@ def test_an_enum_s_aliases_and_content_count(project):
             member._value_ = label
             return member
         def __init__(self, label, options): self.update(options)
+        def __reduce_ex__(self, protocol): return Preset, (self.value,)  # Python 3.10 needs it.
     class Stop(frozenset, enum.Enum):
         ENGLISH = {"a", "the", "of", "and", "to"}
     """
@@ -765,6 +767,27 @@ def test_a_file_that_a_singleton_keeps_counts_for_other_functions(project):
     import words
     raygo.get(cached(lambda it: it.get(2)).remote(words.Words()))
     print(raygo.get(cached(lambda it: ran("second") or it.get(1)).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+def test_a_file_that_a_cached_method_keeps_counts_for_other_functions(project):
+    module = """
+    import dataclasses, functools
+    @dataclasses.dataclass(frozen=True)
+    class Words:
+        language: str = "a"
+        @functools.cache
+        def text(self): return open(f"{self.language}.txt").read()
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.text()).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.text()).remote(words.Words())))
     """
     write(project.folder, {"words.py": textwrap.dedent(module)})
     for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import gc
 import itertools
 import operator
+import sys
 from types import CodeType, FrameType, FunctionType, ModuleType, NoneType
 from typing import Any
 
@@ -21,10 +22,6 @@ _MAX_VALUES = 2000  # of one look. It goes by breadth, so it leaves out what is 
 _MAX_ITEMS = 16  # of a container that are looked at, beside its length
 # The objects of these packages change as they are used.
 _KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
-_MAX_METHODS = 1024  # in `_owners`
-
-# The classes that have each method, by the id() of its code. That is kept, so that no other gets its id().
-_owners: dict[int, tuple[CodeType, list[type]]] = {}
 
 IMPORTING = object()  # stands for a task's function while that is being loaded
 
@@ -45,7 +42,7 @@ class Stack:
         self._codes = {frame.f_code for frame in frames}
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
-        self._classes = [cls for code, scope in self._scopes for cls in _receivers(code, str(scope.get("__name__")))]
+        self._classes = _own_bases([cls for code, scope in self._scopes for cls in _receivers(code, scope)])
         self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
         # Of a library's globals only the tables count, such as that of linecache.
         of_libraries = [
@@ -64,12 +61,14 @@ class Stack:
         return self._is_kept or self._look() != self._before
 
     def _look(self) -> list[object]:
-        queue: list[Any] = [
+        named = [
             self._function,
             *(scope.get(name) for code, scope in self._scopes for name in (code.co_name, *code.co_names)),
             *self._tables,
-            *(value for cls in self._classes for value in _data_of(cls)),
         ]
+        return self._marks(named) + self._marks([value for cls in self._classes for value in _data_of(cls)])
+
+    def _marks(self, queue: list[Any]) -> list[object]:
         marks: list[object] = []
         seen = set()
         for value in itertools.islice(queue, _MAX_VALUES):
@@ -118,37 +117,32 @@ class Stack:
         return [kind, *_own_code.fields_of(value).values()]
 
 
-def _receivers(code: CodeType, module: str) -> list[type]:
-    """Return the classes that a method may reach through `self` or `cls`.
+def _receivers(code: CodeType, scope: dict[str, Any]) -> list[type]:
+    """Return the classes that a method may reach through `self` or `cls`: its own, and their subclasses.
 
     Its frame is not asked: before Python 3.13, reading `f_locals` changes what the user's `locals()` has returned.
     """
-    if not code.co_argcount or "." not in getattr(code, "co_qualname", "."):
-        return []
-    if id(code) not in _owners:
-        if len(_owners) >= _MAX_METHODS:
-            _owners.clear()
-        of_module = (cls for cls in _with_subclasses([object]) if vars(cls).get("__module__") == module)
-        # A private name is mangled.
-        _owners[id(code)] = code, [cls for cls in of_module if any(str(n).endswith(code.co_name) for n in vars(cls))]
-    return _with_subclasses(_owners[id(code)][1])
+    if sys.version_info >= (3, 11):
+        named: list[Any] = [scope.get(code.co_qualname.partition(".")[0])]
+    else:  # A private name is mangled.
+        classes = (value for value in list(scope.values()) if issubclass(type(value), type))
+        named = [cls for cls in classes if {code.co_name, f"_{cls.__name__}{code.co_name}"} & vars(cls).keys()]
+    found = [cls for cls in named if issubclass(type(cls), type) and _own_code.is_own(cls.__module__)]
+    for cls in itertools.islice(found, _MAX_VALUES):
+        found += type.__subclasses__(cls)
+    return found
 
 
-def _with_subclasses(classes: list[type]) -> list[type]:
-    found = {id(cls): cls for cls in classes}
-    pending = list(classes)
-    while pending:
-        subclasses: list[type] = type.__subclasses__(pending.pop())
-        new = {id(cls): cls for cls in subclasses if id(cls) not in found}
-        found |= new
-        pending += new.values()
-    return list(found.values())
+def _own_bases(classes: list[type]) -> list[type]:
+    """List classes with their bases and metaclasses, each once."""
+    bases = {id(base): base for cls in classes for base in (*cls.__mro__, type(cls))}
+    return [base for base in bases.values() if _own_code.is_own(base.__module__)]
 
 
 def _data_of(cls: type) -> list[Any]:
-    """List the attributes of a class, its bases and its metaclass. A singleton is among them."""
-    own = [base for base in (*cls.__mro__, type(cls)) if _own_code.is_own(base.__module__)]
-    return [value for base in own for name, value in list(vars(base).items()) if _own_code.is_attribute(name, value)]
+    """List the members of a class that may hold something, such as a singleton or a cached method."""
+    members = list(vars(cls).items())
+    return [value for name, value in members if not name.endswith("__") and type(value) not in (FunctionType, property)]
 
 
 def _fullness(container: Any) -> tuple[int, int]:
