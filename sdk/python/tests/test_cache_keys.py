@@ -794,3 +794,33 @@ def test_a_file_that_a_cached_method_keeps_counts_for_other_functions(project):
         write(project.folder, {"a.txt": text})
         assert project.run(script) == calls
         assert project.out == f"{text}\n"
+
+
+@pytest.mark.parametrize("model", ["Registry.get()", "Model()"])
+def test_a_file_that_a_registered_model_keeps_counts_for_other_functions(project, model):
+    module = """
+    def singleton(cls):
+        instances = {}
+        return lambda: instances.get(cls) or instances.setdefault(cls, cls())
+    @singleton
+    class Model:
+        text = None
+        def predict(self):
+            self.text = self.text or open(".".join(["a", "txt"])).read()
+            return self.text
+    class Registry:
+        _models = {"a": Model()}
+        @classmethod
+        def get(cls): return cls._models["a"]
+    def use(): return MODEL.predict()
+    """
+    script = """
+    import models
+    raygo.get(cached(lambda: models.use() * 2).remote())
+    print(raygo.get(cached(lambda: ran("second") or models.use()).remote()))
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module).replace("MODEL", model)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
