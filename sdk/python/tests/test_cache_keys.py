@@ -796,7 +796,7 @@ def test_a_file_that_a_cached_method_keeps_counts_for_other_functions(project):
         assert project.out == f"{text}\n"
 
 
-@pytest.mark.parametrize("model", ["Registry.get()", "Model()"])
+@pytest.mark.parametrize("model", ["Registry.get()", "Model()", "helper()"])
 def test_a_file_that_a_registered_model_keeps_counts_for_other_functions(project, model):
     module = """
     def singleton(cls):
@@ -812,6 +812,7 @@ def test_a_file_that_a_registered_model_keeps_counts_for_other_functions(project
         _models = {"a": Model()}
         @classmethod
         def get(cls): return cls._models["a"]
+    def helper(): return Registry.get()
     def use(): return MODEL.predict()
     """
     script = """

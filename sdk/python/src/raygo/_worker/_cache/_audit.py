@@ -20,7 +20,7 @@ from typing import Any
 from raygo import _platform
 from raygo._calls import _own_code, _paths, _top_level
 from raygo._env import _edits, _runtime_env, _search
-from raygo._worker._cache import _conditions
+from raygo._worker._cache import _conditions, _readers
 from raygo._worker._cache._conditions import MAX_FILES, Version
 from raygo._worker._cache._retained import Stack
 
@@ -163,6 +163,19 @@ class Use:
             if len(imported) <= MAX_FILES:
                 imported.setdefault(path, self.read[path])
         return True
+
+    def note_readers(self, named: set[str]) -> None:
+        """Tell `_readers` where it has read files that its arguments have not `named`."""
+        for stack, paths in list(self._stacks.values()):
+            _readers.note(stack.readers, {path: self.read[path] for path in paths - named - self.written})
+
+    def add_skipped(self, reached: _readers.Reached) -> None:
+        """Count the files that earlier calls have read in the functions in which this one has read nothing."""
+        running = {reader for stack, _ in self._stacks.values() for reader in stack.readers}
+        for path, version in reached.skipped(running).items():
+            self.read.setdefault(path, version)
+            self.listed.add(path)  # It may be a folder.
+            self.has_relative |= path.startswith(os.getcwd())
 
     def note_skipped(self, named: set[str]) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""

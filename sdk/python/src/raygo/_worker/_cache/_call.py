@@ -18,7 +18,7 @@ from raygo._env import _edits, _search
 from raygo._objects import _cached, _class_names, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _listing, _overrides, _setup
+from raygo._worker._cache import _audit, _conditions, _folders, _listing, _overrides, _readers, _setup
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
@@ -50,6 +50,7 @@ class _Function:
         self.settings = [path for path in paths if not path.endswith(".py")]
         self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
         self.parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
+        self.reached = _readers.Reached(self.parts)
         self._was_loaded = False
         # `Queries.of_script` of one of its calls. Later ones may find that query's result in the function's globals.
         self.unseen_global = ""
@@ -146,11 +147,14 @@ class Call:
             elif use.read:  # Few tasks need this search.
                 values = [*args, *kwargs.values()]
                 use.note_retained(functools.cache(lambda: _in_folder(folder, _paths.named_in(values))))
+            if use.read:
+                use.note_readers(paths)
             _audit.note_hits()
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
+                use.add_skipped(self._function.reached)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same

@@ -39,10 +39,13 @@ class Stack:
             frames = list(itertools.takewhile(lambda frame: frame.f_code.co_name != "<module>", frames))
         own = [frame for frame in frames if _own_code.is_own(frame.f_globals.get("__name__"))]
         self._scopes = [(frame.f_code, frame.f_globals) for frame in own]
+        # The functions with a name. The task's own is left out, since it reads its inputs.
+        inner = [(code, scope) for code, scope in self._scopes if code is not getattr(function, "__code__", None)]
+        self.readers = {(str(scope.get("__name__")), code.co_name) for code, scope in inner if "<" not in code.co_name}
         self._codes = {frame.f_code for frame in frames}
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
-        self._receivers = [cls for code, scope in self._scopes for cls in _receivers(code, scope)]
+        self._classes = _own_bases([cls for code, scope in self._scopes for cls in _receivers(code, scope)])
         self._is_kept = any(frame.f_code.co_name == "<module>" for frame in own)
         # Of a library's globals only the tables count, such as that of linecache.
         of_libraries = [
@@ -61,18 +64,14 @@ class Stack:
         return self._is_kept or self._look() != self._before
 
     def _look(self) -> list[object]:
-        named: list[Any] = [
+        named = [
             self._function,
             *(scope.get(name) for code, scope in self._scopes for name in (code.co_name, *code.co_names)),
             *self._tables,
         ]
-        marks = self._marks(named)
-        # A method that has returned may have taken the model from any member of its class, as of a registry.
-        classes = [value for value in named[:_MAX_VALUES] if issubclass(type(value), type)]
-        return marks + self._marks([value for cls in _own_bases(self._receivers + classes) for value in _data_of(cls)])
+        return self._marks(named) + self._marks([value for cls in self._classes for value in _data_of(cls)])
 
     def _marks(self, queue: list[Any]) -> list[object]:
-        """Describe some values and their parts, which this adds to `queue`."""
         marks: list[object] = []
         seen = set()
         for value in itertools.islice(queue, _MAX_VALUES):
@@ -144,9 +143,9 @@ def _own_bases(classes: list[type]) -> list[type]:
 
 
 def _data_of(cls: type) -> list[Any]:
-    """List the members of a class that may hold something, such as a singleton or a cached method, but no counter."""
-    members = [value for name, value in list(vars(cls).items()) if not name.endswith("__")]
-    return [value for value in members if type(value) not in (FunctionType, property, int, float)]
+    """List the members of a class that may hold something, such as a singleton or a cached method."""
+    members = list(vars(cls).items())
+    return [value for name, value in members if not name.endswith("__") and type(value) not in (FunctionType, property)]
 
 
 def _fullness(container: Any) -> tuple[int, int]:
@@ -161,7 +160,6 @@ def _behind(accessor: Any) -> list[Any]:
     """List the objects that a function may have returned, as in `environment().get_template(name)`."""
     if type(accessor) is FunctionType:
         held = [accessor.__globals__.get(name) for name in accessor.__code__.co_names]
-        held += map(_own_code.contents, accessor.__closure__ or ())
     elif type(accessor) is CACHED and accessor.cache_info().currsize <= _MAX_ITEMS:
         held = gc.get_referents(accessor)
     else:
