@@ -825,3 +825,22 @@ def test_a_file_that_a_registered_model_keeps_counts_for_other_functions(project
         write(project.folder, {"a.txt": text})
         assert project.run(script) == calls
         assert project.out == f"{text}\n"
+
+
+def test_another_task_s_files_do_not_count_through_a_namesake_or_a_helper(project):
+    module = """
+    def read(path): return open(path).read()
+    class Report:
+        def __init__(self): self.title = open(".".join(["title", "txt"])).read()
+    class Simulation:
+        def __init__(self, resume=None): self.state = resume and read(resume)
+    """
+    script = """
+    import models
+    raygo.get(raygo.remote(lambda path: models.Report().title + models.read(path)).remote("input.txt"))
+    raygo.get(cached(lambda: ran("simulate") or models.Simulation().state).remote())
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["simulate"]), ("22", [])):
+        write(project.folder, {"title.txt": text, "input.txt": text})
+        assert project.run(script) == calls

@@ -164,18 +164,22 @@ class Use:
                 imported.setdefault(path, self.read[path])
         return True
 
-    def note_readers(self, named: set[str]) -> None:
-        """Tell `_readers` where it has read files that its arguments have not `named`."""
+    def note_readers(self, named: Callable[[], set[str]]) -> set[str]:
+        """Record and return the functions in which it has read files that its arguments have not `named`."""
+        running: set[str] = set()
         for stack, paths in list(self._stacks.values()):
-            _readers.note(stack.readers, {path: self.read[path] for path in paths - named - self.written})
+            files = paths - named() - self.written if stack.readers else ()
+            if files:
+                _readers.note(stack.readers, {path: self.read[path] for path in files}, self._code_in_files)
+                running |= stack.readers
+        return running
 
-    def add_skipped(self, reached: _readers.Reached) -> None:
-        """Count the files that earlier calls have read in the functions in which this one has read nothing."""
-        running = {reader for stack, _ in self._stacks.values() for reader in stack.readers}
-        for path, version in reached.skipped(running).items():
-            self.read.setdefault(path, version)
-            self.listed.add(path)  # It may be a folder.
-            self.has_relative |= path.startswith(os.getcwd())
+    def add_loaded(self, loaded: _readers.Loaded) -> None:
+        """Count what an earlier call has loaded. Any of its paths may be a folder."""
+        self.read = loaded.files | self.read
+        self.listed.update(loaded.files)
+        self.code |= loaded.code
+        self.has_relative |= any(path.startswith(os.getcwd()) for path in loaded.files)
 
     def note_skipped(self, named: set[str]) -> None:
         """A call that does not read where earlier calls of its function did may have found that content in memory."""

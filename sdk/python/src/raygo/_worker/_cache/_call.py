@@ -50,7 +50,6 @@ class _Function:
         self.settings = [path for path in paths if not path.endswith(".py")]
         self.needs_all_modules = bool(memo_class.get(_wire.MEMO_IMPORTS))
         self.parts: dict[str, str] = memo_class.get(_wire.MEMO_PARTS, {})
-        self.reached = _readers.Reached(self.parts)
         self._was_loaded = False
         # `Queries.of_script` of one of its calls. Later ones may find that query's result in the function's globals.
         self.unseen_global = ""
@@ -142,19 +141,20 @@ class Call:
             if others:  # The call may have made some.
                 named |= _named(sure, others, folder)
             paths = _in_folder(folder, named) if use.read else set()
-            if use.read and is_cached:
-                use.note_retained(lambda: paths)
-            elif use.read:  # Few tasks need this search.
+            running: set[str] = set()
+            if use.read:  # Few uncached tasks need the search of their arguments.
                 values = [*args, *kwargs.values()]
-                use.note_retained(functools.cache(lambda: _in_folder(folder, _paths.named_in(values))))
-            if use.read:
-                use.note_readers(paths)
+                given = functools.cache(lambda: paths if is_cached else _in_folder(folder, _paths.named_in(values)))
+                use.note_retained(given)
+                with contextlib.suppress(RuntimeError):  # A thread may be changing an argument.
+                    running = use.note_readers(given)
             _audit.note_hits()
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
-                use.add_skipped(self._function.reached)
+                for loaded in _readers.skipped(self._function.parts, running):
+                    use.add_loaded(loaded)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same

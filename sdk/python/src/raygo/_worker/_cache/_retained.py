@@ -39,9 +39,9 @@ class Stack:
             frames = list(itertools.takewhile(lambda frame: frame.f_code.co_name != "<module>", frames))
         own = [frame for frame in frames if _own_code.is_own(frame.f_globals.get("__name__"))]
         self._scopes = [(frame.f_code, frame.f_globals) for frame in own]
-        # The functions with a name. The task's own is left out, since it reads its inputs.
+        # The task's own function is left out, since `Use.note_skipped` covers it.
         inner = [(code, scope) for code, scope in self._scopes if code is not getattr(function, "__code__", None)]
-        self.readers = {(str(scope.get("__name__")), code.co_name) for code, scope in inner if "<" not in code.co_name}
+        self.readers = {name for code, scope in inner for name in _names_in_key(code, scope)}
         self._codes = {frame.f_code for frame in frames}
         self._names = {name for frame in own for name in frame.f_code.co_names}
         self._function = function
@@ -118,6 +118,17 @@ class Stack:
         if str(kind.__module__).partition(".")[0] in _KEEP_NO_CONTENT:
             return []
         return [kind, *_own_code.fields_of(value).values()]
+
+
+def _names_in_key(code: CodeType, scope: dict[str, Any]) -> list[str]:
+    """Return the names that a function may have among the parts of a key. A lambda's would stand for many."""
+    if code.co_name.startswith("<"):
+        return []
+    if sys.version_info >= (3, 11):
+        names = [code.co_qualname]
+    else:
+        names = [code.co_name, *(f"{cls.__qualname__}.{code.co_name}" for cls in _receivers(code, scope))]
+    return [f"{scope.get('__name__')}.{name}".removeprefix("__main__.") for name in names]
 
 
 def _receivers(code: CodeType, scope: dict[str, Any]) -> list[type]:
