@@ -844,3 +844,16 @@ def test_another_task_s_files_do_not_count_through_a_namesake_or_a_helper(projec
     for text, calls in (("1", ["simulate"]), ("22", [])):
         write(project.folder, {"title.txt": text, "input.txt": text})
         assert project.run(script) == calls
+
+
+def test_a_helper_that_reads_each_call_s_input_ties_it_to_no_other_file(project):
+    script = """
+    import files
+    plan = cached(lambda: ran("plan") or files.read("inputs.txt").split())
+    analyse = cached(lambda path: ran(path) or files.read(path))
+    raygo.get([analyse.remote(path) for path in raygo.get(plan.remote())])
+    """
+    write(project.folder, {"files.py": "def read(path): return open(path).read()", "a.txt": "1", "b.txt": "2"})
+    for inputs, calls in (("a.txt", ["a.txt", "plan"]), ("a.txt b.txt", ["b.txt", "plan"])):
+        write(project.folder, {"inputs.txt": inputs})
+        assert project.run(script) == calls

@@ -164,15 +164,16 @@ class Use:
                 imported.setdefault(path, self.read[path])
         return True
 
-    def note_readers(self, named: Callable[[], set[str]]) -> set[str]:
-        """Record and return the functions in which it has read files that its arguments have not `named`."""
-        running: set[str] = set()
+    def note_readers(self, named: Callable[[], set[str]]) -> None:
+        """Record the functions in which it has read files that its arguments have not `named`."""
         for stack, paths in list(self._stacks.values()):
             files = paths - named() - self.written if stack.readers else ()
             if files:
                 _readers.note(stack.readers, {path: self.read[path] for path in files}, self._code_in_files)
-                running |= stack.readers
-        return running
+
+    def readers(self) -> set[str]:
+        """Return the functions in which it has read any file."""
+        return {reader for stack, _ in self._stacks.values() for reader in stack.readers}
 
     def add_loaded(self, loaded: _readers.Loaded) -> None:
         """Count what an earlier call has loaded. Any of its paths may be a folder."""

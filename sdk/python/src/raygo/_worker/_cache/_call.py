@@ -141,19 +141,18 @@ class Call:
             if others:  # The call may have made some.
                 named |= _named(sure, others, folder)
             paths = _in_folder(folder, named) if use.read else set()
-            running: set[str] = set()
             if use.read:  # Few uncached tasks need the search of their arguments.
                 values = [*args, *kwargs.values()]
                 given = functools.cache(lambda: paths if is_cached else _in_folder(folder, _paths.named_in(values)))
                 use.note_retained(given)
                 with contextlib.suppress(RuntimeError):  # A thread may be changing an argument.
-                    running = use.note_readers(given)
+                    use.note_readers(given)
             _audit.note_hits()
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
                 use.note_skipped(paths)
-                for loaded in _readers.skipped(self._function.parts, running):
+                for loaded in _readers.skipped(self._function.parts, use.readers()):
                     use.add_loaded(loaded)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)

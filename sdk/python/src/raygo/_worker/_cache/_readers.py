@@ -1,6 +1,6 @@
 """Remembers in which of the user's functions this worker has read files that no argument has named.
 
-A call that reaches such a function, and reads no such file in it, may have found that content in memory. This holds
+A call that reaches such a function, and reads no file in it, may have found that content in memory. This holds
 wherever the content is kept, and whichever task has loaded it.
 """
 
@@ -39,7 +39,7 @@ def note(readers: Iterable[str], files: Mapping[str, Version], code: set[str]) -
                 known.code |= code
 
 
-def skipped(parts: Collection[str], running: set[str]) -> list[Loaded]:
-    """Return what the functions among the `parts` of a key have loaded, apart from those in which a call has read."""
-    reached = (known for reader, known in _loaded.items() if reader in parts and reader not in running)
+def skipped(parts: Collection[str], readers: set[str]) -> list[Loaded]:
+    """Return what the functions among the `parts` of a key have loaded, apart from the `readers` of a call."""
+    reached = (known for reader, known in _loaded.items() if reader in parts and reader not in readers)
     return [known for known in reached if len(known.files) < _MANY]
