@@ -183,17 +183,17 @@ func TestRetriesWaitForAHealthyPeerWhoseLinkHasJustBroken(t *testing.T) {
 func TestALaptopsProgramWaitsWithAnOwnerThatLacksAQuorum(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		d := &drillSite{site: s}
-		d.Start("laptop", drill.Transient)
-		servers := []string{"a", "b", "c"}
+		servers := []string{"a", "b", "c", "d"}
 		for _, name := range servers {
 			d.Start(name, drill.Server)
 		}
+		d.Start("laptop", drill.Client)
 		d.Meet()
 		ctx, session := s.mustSession("laptop")
 		ref := slowTurn.Remote(ctx, time.Minute)
 		time.Sleep(10 * time.Second)
-		owner := s.settledJob(session.JobID()).PeerID
-		followers := slices.DeleteFunc(servers, func(name string) bool { return s.id(name) == owner })
+		ids := s.settledJob(session.JobID()).Followers
+		followers := slices.DeleteFunc(servers, func(name string) bool { return !slices.Contains(ids, s.id(name)) })
 		s.Partition(followers[:1], followers[1:])
 		time.Sleep(4 * time.Minute)
 		s.Heal()
