@@ -7,7 +7,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/internal/testmode"
@@ -22,7 +21,7 @@ func TestAnyPeerAnswersForAll(t *testing.T) {
 	ids := c.IDs()
 	ctx := c.Peer(0).Driver(raygo.JobName("asked"))
 	other := c.Peer(2)
-	ref := rest.Options(on(ids[1])).Remote(ctx, time.Minute)
+	ref := begun(ctx, t, on(ids[1]))
 	id := ref.ID()[:40]
 	running(t, c, ids[1], 1)
 

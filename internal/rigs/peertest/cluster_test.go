@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"iter"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,7 @@ var (
 	countTo   = raygo.Gen1(countUp)
 	say       = raygo.Func1(sayIt)
 	rest      = raygo.Func1(restFor)
+	stay      = raygo.Func1(beginAndStay)
 	failAway  = raygo.Func0(failThere)
 )
 
@@ -87,6 +89,26 @@ func restFor(ctx context.Context, d time.Duration) (string, error) {
 	case <-time.After(d):
 	}
 	return raygo.Info(ctx).Peer, nil
+}
+
+func beginAndStay(ctx context.Context, mark string) (string, error) {
+	if err := os.WriteFile(mark, nil, 0o600); err != nil {
+		return "", err
+	}
+	return restFor(ctx, time.Hour)
+}
+
+// begun returns a task that runs until it is cancelled. A task is listed as running a moment before its
+// function begins, and a cancel within that moment finds that it never started.
+func begun(ctx context.Context, t *testing.T, options ...raygo.Option) raygo.Ref[string] {
+	t.Helper()
+	mark := filepath.Join(t.TempDir(), "began")
+	ref := stay.Options(options...).Remote(ctx, mark)
+	waitFor(t, "the task has begun", func() bool {
+		_, err := os.Stat(mark)
+		return err == nil
+	})
+	return ref
 }
 
 func failThere(context.Context) (int, error) { return 0, errAway }
@@ -185,11 +207,11 @@ func TestClusterIsOneMachine(t *testing.T) {
 		}
 	})
 	t.Run("a task elsewhere is cancelled", func(t *testing.T) {
-		ref := rest.Options(on(last)).Remote(ctx, time.Minute)
+		ref := begun(ctx, t, on(last))
 		waitFor(t, "the task runs", func() bool {
 			var rows ipc.Rows[ipc.TaskRow]
 			c.Peer(0).Ask(&ipc.Query{
-				Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.restFor", "state=RUNNING"},
+				Op: ipc.QueryTasks, Filters: []string{"func_name=peertest_test.beginAndStay", "state=RUNNING"},
 			}, &rows)
 			return rows.Total == 1 && !rows.Truncated && rows.Rows[0].PeerID == last && rows.Peers.Answered == len(ids)
 		})

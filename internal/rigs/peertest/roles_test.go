@@ -406,7 +406,7 @@ func TestTheRoleOfAnInvite(t *testing.T) {
 		t.Errorf("status: %+v", status)
 	}
 	ctx := peers[1].Driver()
-	ref := rest.Remote(ctx, time.Minute)
+	ref := begun(ctx, t)
 	waitFor(t, "the task is seen", func() bool {
 		var tasks ipc.Rows[ipc.TaskRow]
 		reader.Ask(t, &ipc.Query{Op: ipc.QueryTasks}, &tasks)
