@@ -295,39 +295,6 @@ def test_what_reaches_a_call_by_way_of_other_tasks_counts(project):
         assert project.out.split() == [str(5 * factor), weights]
 
 
-def test_calls_that_each_load_their_own_file_through_a_cache_do_not_depend_on_the_others(project):
-    script = """
-    import functools
-    load = functools.lru_cache(2)(lambda n: open(f"part{n}").read())
-    read = cached(lambda n: ran(n) or load(n))
-    print(*[raygo.get(read.remote(n)) for n in range(4)])
-    """
-    write(project.folder, {f"part{n}": "a" for n in range(4)})
-    project.run(script)
-    write(project.folder, {"part0": "b"})
-    assert project.run(script) == ["0"]
-    assert project.out == "b a a a\n"
-
-
-def test_a_call_depends_on_what_earlier_calls_of_its_function_have_kept(project):
-    script = """
-    import functools
-    load = functools.cache(lambda n: int(open(f"part{n}").read()))
-
-    @cached
-    def growth(n):
-        ran(n)
-        return load(n) - load(n - 1)
-
-    print(*[raygo.get(growth.remote(n)) for n in range(1, 70)][59:61])
-    """
-    write(project.folder, {f"part{n}": "1" for n in range(70)})
-    project.run(script)
-    write(project.folder, {"part60": "3"})
-    assert project.run(script) == [str(n) for n in range(60, 70)]
-    assert project.out == "2 -2\n"
-
-
 def test_all_files_of_a_folder_count_but_for_logs_and_later_outputs(project):
     script = """
     import subprocess

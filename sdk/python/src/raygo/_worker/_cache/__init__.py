@@ -2,8 +2,8 @@
 
 _call        confirms a cached result, or describes what a new one depends on
 _audit       learns which files Python opens
-_retained    tells whether a call keeps the content of a file for later ones
-_readers     remembers in which functions earlier calls have read files
+_kept        knows the files whose content earlier calls may have kept
+_memory      tells whether a call has changed something that outlasts it
 _setup       notes what a worker loads before its first call
 _overrides   finds the settings that the driver has changed in a module
 _queries     finds the globals that a query of pandas names

@@ -7,7 +7,6 @@ import contextlib
 import functools
 import glob
 import importlib.util
-import itertools
 import os
 import re
 import shlex
@@ -20,9 +19,8 @@ from typing import Any
 from raygo import _platform
 from raygo._calls import _own_code, _paths, _top_level
 from raygo._env import _edits, _runtime_env, _search
-from raygo._worker._cache import _conditions, _readers
+from raygo._worker._cache import _conditions, _kept, _memory
 from raygo._worker._cache._conditions import MAX_FILES, Version
-from raygo._worker._cache._retained import Stack
 
 _GLOBS = frozenset(("glob.glob/2", "pathlib.Path.glob", "pathlib.Path.rglob"))
 _STARTS = frozenset(("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"))
@@ -39,32 +37,18 @@ _QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
 _SHELL = re.compile(r"[\s=$~*>]")  # A missing word with one of these is more likely syntax than a file.
 _SCRIPTS = (".py", ".sh", ".R", ".jl", ".pl")
 _MAX_WORDS = 100_000  # of the commands of one call
-_FEW = 32  # retained files
-_MAX_FUNCTIONS = 1024  # in `_read_at`
-_MAX_CACHES = 64  # in `_unused`
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
 
-# The files and folders whose content earlier calls have kept in this process, as they were then. Beyond MAX_FILES,
+# The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES,
 # no further result of the process is cached.
-retained: dict[str, Version] = {}
-# The same for each `functools.cache` that has had no hit yet. Until then no other call has got that content.
-_unused: dict[Any, dict[str, Version]] = {}
-# The files from which the user's modules have made their globals, as they were then. Beyond MAX_FILES, as above.
 imported: dict[str, Version] = {}
-# The user's classes and functions in the pickles among those files, as in `Use.code`. Up to MAX_FILES.
-retained_code: set[str] = set()
-# Whether a call that has retained a file has used a relative path.
-has_relative = False
 # The files that the process has appended to, up to MAX_FILES.
 logs: set[str] = set()
 # Why no result of this process may be stored, or "".
 _problem = ""
 _imported = 0  # the length of sys.modules at the last `note_edits`
 
-_Site = tuple[object, ...]  # a place in the code, with the way to it
-# The first files that each function has read at each place, by its id().
-_read_at: dict[int, dict[_Site, dict[str, Version]]] = {}
 _current: Use | None = None
 
 
@@ -94,10 +78,10 @@ class Use:
         self.problem = _problem
         self.function: object = None  # None until its arguments are loaded. Only their own code counts by then.
         self._overwritten: set[str] = set()  # the written ones that were not read afterwards
-        self._sites: dict[_Site, set[str]] = {}
+        self.readings: dict[_kept.Site, _kept.Reading] = {}
         self._outer: Use | None = None
         self._thread = _thread.get_ident()
-        self._stacks: dict[frozenset[int], tuple[Stack, set[str]]] = {}
+        self._memories: dict[bool, _memory.Memory] = {}
 
     def __enter__(self) -> None:
         global _current
@@ -121,23 +105,24 @@ class Use:
         outputs = self._overwritten | self.appended
         return {path: version for path, version in self.read.items() if path not in outputs}
 
-    def note_retained(self, named: Callable[[], set[str]]) -> None:
-        """Update `retained`. If calls keep many files that their arguments have `named`, each needs only its own."""
-        global has_relative
-        for stack, paths in self._stacks.values():
-            is_retained = True
-            with contextlib.suppress(Exception):  # a thread may be changing a container
-                is_retained = stack.has_retained()
-            if is_retained or stack.importer or stack.caches:
-                self.retain_code()
-            if stack.importer and not is_retained:
-                is_retained = not self._note_imported(stack.importer, paths - self._overwritten)
-            tables = [retained] if is_retained else [_unused.setdefault(cache, {}) for cache in stack.caches]
-            for table in tables:
-                for path in paths - self._overwritten:
-                    if len(table) <= MAX_FILES and (max(len(table), len(retained)) < _FEW or path not in named()):
-                        table.setdefault(path, self.read[path])
-                        has_relative |= self.has_relative
+    def note_kept(self, named: Callable[[], set[str]]) -> None:
+        """Tell `_kept` what it has read. `named` gives the files that its arguments name."""
+        for reading in list(self.readings.values()):
+            read = self._read_of(reading.paths - self._overwritten)
+            if reading.has_changed_memory:
+                reading.keep(read, named)
+            elif reading.importer and self._note_imported(reading.importer, set(read.files)):
+                self.keep_code()
+            elif reading.importer:
+                _kept.keep(read)
+            reading.end(read)
+            if self.function is not _kept.IMPORTING:
+                with contextlib.suppress(RuntimeError):  # A thread may be changing an argument.
+                    reading.remember(self._read_of(reading.paths - self.written), named, self.function)
+
+    def _read_of(self, paths: set[str]) -> _kept.Read:
+        files = {path: self.read[path] for path in paths if path in self.read}
+        return _kept.Read(files, frozenset(self._code_in_files), self.has_relative)
 
     def add_files(self, other: Use) -> None:
         """Count the files that another has used so far, with the classes in their pickles. Its logs do not count."""
@@ -149,9 +134,9 @@ class Use:
         self.has_relative |= other.has_relative
         self.problem = self.problem or other.problem
 
-    def retain_code(self) -> None:
+    def keep_code(self) -> None:
         """Have later calls depend on the classes that this one has unpickled, since it may have kept instances."""
-        retained_code.update(itertools.islice(self._code_in_files, max(MAX_FILES + 1 - len(retained_code), 0)))
+        _kept.keep(_kept.Read({}, frozenset(self._code_in_files)))
 
     def _note_imported(self, module: str, paths: set[str]) -> bool:
         """Add files to `imported` if a module has only made globals of them, and their times show any change."""
@@ -163,40 +148,6 @@ class Use:
             if len(imported) <= MAX_FILES:
                 imported.setdefault(path, self.read[path])
         return True
-
-    def note_readers(self, named: Callable[[], set[str]]) -> None:
-        """Record the functions in which it has read files that its arguments have not `named`."""
-        for stack, paths in list(self._stacks.values()):
-            files = paths - named() - self.written if stack.readers else ()
-            if files:
-                _readers.note(stack.readers, {path: self.read[path] for path in files}, self._code_in_files)
-
-    def readers(self) -> set[str]:
-        """Return the functions in which it has read any file."""
-        return {reader for stack, _ in self._stacks.values() for reader in stack.readers}
-
-    def add_loaded(self, loaded: _readers.Loaded) -> None:
-        """Count what an earlier call has loaded. Any of its paths may be a folder."""
-        self.read = loaded.files | self.read
-        self.listed.update(loaded.files)
-        self.code |= loaded.code
-        self.has_relative |= any(path.startswith(os.getcwd()) for path in loaded.files)
-
-    def note_skipped(self, named: set[str]) -> None:
-        """A call that does not read where earlier calls of its function did may have found that content in memory."""
-        global has_relative
-        if len(_read_at) >= _MAX_FUNCTIONS:
-            _read_at.clear()
-        earlier = _read_at.setdefault(id(self.function), {})
-        for site in earlier.keys() - self._sites.keys():
-            files = earlier.pop(site)
-            for path in files if len(files) < _FEW and len(retained) <= MAX_FILES else ():
-                retained.setdefault(path, files[path])
-                has_relative |= path.startswith(os.getcwd())
-        for site, paths in self._sites.items():
-            files = earlier.setdefault(site, {})
-            for path in itertools.islice(paths - named - self._overwritten, _FEW - len(files)):
-                files[path] = self.read[path]
 
     def note(self, event: str, args: tuple[Any, ...], frame: FrameType) -> None:
         """Take an audit event that the code in `frame` has caused."""
@@ -305,18 +256,23 @@ class Use:
         frames = _frames_from(frame)
         # raygo unpickles a value in several ways, which are all one place.
         way = [each for each in frames if not str(each.f_globals.get("__name__")).startswith("raygo._objects")]
-        site = tuple([(each.f_code.co_name, each.f_lineno) for each in way])
-        if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
-            of_call = _frames_from(sys._current_frames().get(self._thread))
-            frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
-        codes = frozenset([id(each.f_code) for each in frames])  # the Stack keeps them
-        if codes not in self._stacks:
-            self._stacks[codes] = Stack(frames, self.function), set()
-        self._sites.setdefault(site, set()).add(path)
+        site = (self.function is _kept.IMPORTING, *[(each.f_code.co_filename, each.f_lineno) for each in way])
+        if site not in self.readings:
+            if _thread.get_ident() != self._thread:  # the call may keep what its pool of threads has read
+                of_call = _frames_from(sys._current_frames().get(self._thread))
+                frames += [each for each in of_call if _own_code.is_own(each.f_globals.get("__name__"))]
+            self.readings[site] = _kept.Reading(site, frames, self.function, self._first_memory)
         if path not in self.read or path in self._overwritten:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
-        self._stacks[codes][1].add(path)
+        self.readings[site].paths.add(path)
+
+    def _first_memory(self) -> _memory.Memory:
+        """Look once while the arguments are loaded, and once while the function runs."""
+        is_loading = self.function is None
+        if is_loading not in self._memories:
+            self._memories[is_loading] = _memory.of_user([self.function])
+        return self._memories[is_loading]
 
 
 def _words_in(command: list[str]) -> set[str]:
@@ -363,9 +319,9 @@ def _is_code_of_value(frame: FrameType) -> bool:
 
 def retain(use: Use) -> None:
     """Have every later call depend on the classes and the directory that a worker's setup has used."""
-    global has_relative, _problem
-    use.retain_code()
-    has_relative |= use.has_relative
+    global _problem
+    use.keep_code()
+    _kept.keep(_kept.Read({}, has_relative=use.has_relative))
     _problem = _problem or use.problem
 
 
@@ -385,16 +341,6 @@ def note_edits(use: Use, reached: list[str], has_called: bool) -> None:
 def is_users_file(path: str) -> bool:
     """Say whether a file would count if a library opened it."""
     return _is_users(os.path.dirname(path) + "/", "os")
-
-
-def note_hits() -> None:
-    """Add to `retained` what a `functools.cache` may have given out. Any later call may have got it from there."""
-    for cache in list(_unused):
-        counts = cache.cache_info()
-        if counts.hits or not counts.misses or len(_unused) > _MAX_CACHES:  # clearing it resets the counts
-            for path, version in _unused.pop(cache).items():
-                if len(retained) <= MAX_FILES:
-                    retained.setdefault(path, version)
 
 
 def _pattern(event: str, args: tuple[Any, ...]) -> str:

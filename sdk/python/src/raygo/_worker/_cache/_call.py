@@ -18,19 +18,17 @@ from raygo._env import _edits, _search
 from raygo._objects import _cached, _class_names, _session
 from raygo._objects._values import SCALARS
 from raygo._protocol import _wire
-from raygo._worker._cache import _audit, _conditions, _folders, _listing, _overrides, _readers, _setup
+from raygo._worker._cache import _audit, _conditions, _folders, _kept, _listing, _overrides, _setup
 from raygo._worker._cache._conditions import (
     CODE,
     FILE,
     IMPORTED,
-    MANY,
     MAX_FILES,
     PLACE,
     WORKING_DIR,
     Condition,
 )
 from raygo._worker._cache._queries import Queries
-from raygo._worker._cache._retained import IMPORTING
 
 _T = TypeVar("_T")
 _JOB_ID, _DIGEST = 8, 32  # bytes
@@ -93,12 +91,12 @@ class Call:
         An uncached call needs the files of its unpickling only if its function is new, for `files_so_far`.
         """
         use = _audit.Use(self.use if is_new_function or self._function is not _UNCACHED else None)
-        use.function = IMPORTING
+        use.function = _kept.IMPORTING
         try:
             with use:
                 return loader()
         finally:
-            use.note_retained(set)
+            use.note_kept(set)
 
     def files_so_far(self) -> _audit.Use | None:
         """Return what a function's globals have opened while they were unpickled. Each of its calls depends on that."""
@@ -144,16 +142,11 @@ class Call:
             if use.read:  # Few uncached tasks need the search of their arguments.
                 values = [*args, *kwargs.values()]
                 given = functools.cache(lambda: paths if is_cached else _in_folder(folder, _paths.named_in(values)))
-                use.note_retained(given)
-                with contextlib.suppress(RuntimeError):  # A thread may be changing an argument.
-                    use.note_readers(given)
-            _audit.note_hits()
+                use.note_kept(given)
             _audit.note_edits(use, self._function.modules, session.mark() != mark)
         if is_cached:
             try:
-                use.note_skipped(paths)
-                for loaded in _readers.skipped(self._function.parts, use.readers()):
-                    use.add_loaded(loaded)
+                _kept.keep_skipped(list(use.readings.values()), function, self._function.parts)
                 use.code |= queries.to_compare()
                 self._conditions = self._describe(named, result, before, folder)
             except Exception as error:  # the call has succeeded all the same
@@ -183,8 +176,7 @@ class Call:
         is_one_path = isinstance(result, (str, os.PathLike))
         markers = {path for path in use.written if _is_marker(path, folder)}
         wanted = self._opened() - {(FILE, path) for path in markers}
-        blocks = b"".join(map(_retained_block, range(len(_audit.retained) // MANY)))
-        blocks += _imported_block(len(_audit.imported)) + _setup.describe()
+        blocks = _kept.blocks() + _imported_block(len(_audit.imported)) + _setup.describe()
         has_relative = use.has_relative
         settings = _listing.that_may_exist(function.settings, folder)
         settings = [name for name in settings if os.path.normpath(os.path.join(folder, name)) not in markers]
@@ -216,23 +208,22 @@ class Call:
             wanted.add((PLACE, "the job's folder, which its result names,"))
         if not wanted and not blocks:
             return b""
-        if max(len(wanted), len(_audit.retained), len(_audit.imported)) > MAX_FILES:
+        if max(len(wanted), len(_kept.files), len(_audit.imported)) > MAX_FILES:
             raise IncomparableError(f"it uses over {MAX_FILES:,} files")
         stamps = {condition: _conditions.stamp(*condition) for condition in wanted}
-        if has_relative or _audit.has_relative:
+        if has_relative or _kept.has_relative:
             stamps[WORKING_DIR, "the working directory"] = _conditions.stamp_of_working_dir(folder)
         return _conditions.encode(stamps) + blocks
 
     def _opened(self) -> set[Condition]:
         use = self.use
-        wanted = {(CODE, name) for name in use.code | _audit.retained_code}
+        wanted = {(CODE, name) for name in use.code | _kept.code}
         wanted |= {(FILE, path) for path in use.missing}
         wanted |= {(FILE, path) for path in use.written if os.path.isfile(path)}
         wanted |= {(FILE, path) for path, was in use.may_have_read.items() if was == _conditions.version(path)}
-        latest = itertools.islice(reversed(_audit.retained.items()), len(_audit.retained) % MANY)
-        for path, version in itertools.chain(use.read.items(), latest):
+        for path, version in itertools.chain(use.read.items(), _kept.latest().items()):
             if path not in use.written:
-                wanted.add(_conditions.of_read(path, version, path in use.listed or path in _audit.retained))
+                wanted.add(_conditions.of_read(path, version, path in use.listed or path in _kept.files))
         return wanted
 
 
@@ -257,14 +248,6 @@ def _names_variable(_module_count: int) -> bool:
     """Say whether a module of this worker may have other settings and imports than the driver's, by the env_vars."""
     names = tuple(_edits.given_variables({}))
     return bool(names) and _edits.names_any(_search.own_modules(sys.modules.copy()).values(), names)
-
-
-@functools.cache
-def _retained_block(number: int) -> bytes:
-    """Describe MANY retained files once, for all later calls. MAX_FILES bounds the number of blocks."""
-    files = itertools.islice(_audit.retained.items(), number * MANY, (number + 1) * MANY)
-    wanted = [_conditions.of_read(path, version, may_be_listed=True) for path, version in files]
-    return _conditions.encode({condition: _conditions.stamp(*condition) for condition in wanted}, is_shared=True)
 
 
 @functools.lru_cache(1)

@@ -19,7 +19,7 @@ from typing import Any
 from raygo._calls import _own_code
 from raygo._calls._fingerprint import MANY_ITEMS, MAX_TEXT, IncomparableError, at_names, texts_of
 from raygo._objects._values import SCALARS
-from raygo._worker._cache import _audit
+from raygo._worker._cache import _audit, _kept
 from raygo._worker._cache._conditions import MAX_FILES
 
 _MAX_VALUES = 2000  # of a call's arguments that are searched for texts
@@ -76,7 +76,7 @@ class Queries:
             is_passed &= not (self._has_refs and type(scope.get(name)) is ModuleType)
             return is_passed or (is_spelled and name in uses.globals) or not _may_count_in_part(scope.get(name))
         # The driver follows an argument's text only to code that it sees, and not to that of a pickle's classes.
-        has_pickled_code = bool(self._use.code or _audit.retained_code)
+        has_pickled_code = bool(self._use.code or _kept.code)
         is_loaded = scope.get(name) is not None and _is_loaded_lazily(module, name)
         return is_spelled or is_loaded or (is_passed and not has_pickled_code)
 

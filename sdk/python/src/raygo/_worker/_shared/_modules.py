@@ -65,8 +65,6 @@ def _drop_if_stale() -> None:
     print("raygo: this worker imports shared_modules by itself, since they have just changed", file=sys.stderr)
     for name in _own:
         sys.modules.pop(name, None)
-    for path in _versions:
-        _audit.retained.pop(path, None)
     _is_imported = False
 
 

@@ -1,0 +1,285 @@
+"""A cached call depends on the files whose content earlier calls have left in its worker, and not on their inputs."""
+
+import textwrap
+
+import pytest
+from peers import write
+from test_cache import Project
+
+
+@pytest.fixture
+def project(tmp_path):
+    return Project(tmp_path)
+
+
+# Each keeps a text for each name, in another way.
+STORES = {
+    "entries": """
+        class Lazy:
+            def __init__(self, name): self.name, self.text = name, None
+            def get(self):
+                self.text = self.text or read(self.name)
+                return self.text
+        ALL = {name: Lazy(name) for name in [*map(str, range(100)), "a", "b"]}
+        def find(name): return ALL[name]
+        def get(name): return find(name).get()
+    """,
+    "closure": """
+        def make():
+            entries = {name: {} for name in "ab"}
+            return lambda name: entries[name]
+        find = make()
+        def get(name):
+            entry = find(name)
+            return entry.get("text") or entry.setdefault("text", read(name))
+    """,
+    "accessor": """
+        import functools
+        @functools.lru_cache(1)
+        def table(): return {}
+        def get(name): return table().get(name) or table().setdefault(name, read(name))
+    """,
+    "thread": """
+        import threading
+        def state(local=threading.local()): return vars(local)
+        def get(name): return state().get(name) or state().setdefault(name, read(name))
+    """,
+    "cached class": """
+        import functools
+        @functools.lru_cache(4)
+        class Model:
+            def __init__(self, name): self.text = read(name)
+        def get(name): return Model(name).text
+    """,
+}
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_kept_model_counts_for_a_call_that_loads_another_in_the_same_way(project, store):
+    module = "def read(name): return open(f'{name}.txt').read()" + textwrap.dedent(STORES[store])
+    script = """
+    import models
+    raygo.get(raygo.remote(lambda: models.get("a")).remote())
+    print(*raygo.get(cached(lambda: ran("both") or [models.get(name) for name in "ab"]).remote()))
+    """
+    write(project.folder, {"models.py": module, "b.txt": "b"})
+    for text, calls in (("1", ["both"]), ("1", []), ("22", ["both"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text} b\n"
+
+
+def test_a_file_that_only_a_library_keeps_counts_for_a_call_that_skips_it(project):
+    module = """
+    import os
+    def get():
+        if "TEXT" not in os.environ:
+            os.environ["TEXT"] = open(".".join(["a", "txt"])).read()
+        return os.environ["TEXT"]
+    """
+    script = """
+    import models
+    raygo.get(raygo.remote(lambda: models.get()).remote())
+    print(raygo.get(cached(lambda: models.get()).remote()))
+    """
+    for text in "1", "22":
+        write(project.folder, {"models.py": textwrap.dedent(module), "a.txt": text})
+        project.run(script)
+        assert project.out == f"{text}\n"
+
+
+def test_the_input_of_a_worker_s_first_call_is_not_taken_for_the_model_that_it_loads(project):
+    module = """
+    import functools
+    _model, calls = None, 0
+    stem = functools.cache(lambda word: word.lower())
+    def score(n):
+        global _model, calls
+        text = stem(open(f"part{n}").read())
+        _model = _model or open(".".join(["a", "txt"])).read()
+        calls += 1
+        return text + _model
+    """
+    script = """
+    import models
+    score = cached(lambda n: ran(n) or models.score(n))
+    print(*[raygo.get(score.remote(n)) for n in range(20)][::19])
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module), "a.txt": "1"})
+    write(project.folder, {f"part{n}": f"W{n}-" for n in range(20)})
+    project.run(script)
+    write(project.folder, {"part0": "x"})
+    assert project.run(script) == ["0"]
+    write(project.folder, {"a.txt": "22"})
+    project.run(script)
+    assert project.out == "x22 w19-22\n"
+
+
+def test_a_loader_that_keeps_only_the_first_call_s_reference_is_not_taken_for_a_reader_of_inputs(project):
+    script = """
+    KEPT = {}
+
+    def load(name):
+        text = KEPT.get(name) or open(f"{name}.txt").read()
+        return KEPT.setdefault(name, text) if name == "reference" else text
+
+    compare = cached(lambda n: [load(name) for name in ("reference", n)])
+    print([raygo.get(compare.remote(n))[0] for n in range(3)])
+    """
+    for text in "1", "22":
+        write(project.folder, {"reference.txt": text, **{f"{n}.txt": "x" for n in range(3)}})
+        project.run(script)
+        assert project.out == f"{[text] * 3}\n"
+
+
+def test_a_call_depends_on_what_earlier_calls_of_its_function_have_kept(project):
+    script = """
+    import functools
+    load = functools.cache(lambda n: int(open(f"part{n}").read()))
+
+    @cached
+    def growth(n):
+        ran(n)
+        return load(n) - load(n - 1)
+
+    print(*[raygo.get(growth.remote(n)) for n in range(1, 70)][59:61])
+    """
+    write(project.folder, {f"part{n}": "1" for n in range(70)})
+    project.run(script)
+    write(project.folder, {"part60": "3"})
+    assert project.run(script) == [str(n) for n in range(60, 70)]
+    assert project.out == "2 -2\n"
+
+
+@pytest.mark.parametrize("moment", ["get", "__setstate__"])
+def test_a_file_that_a_method_keeps_in_its_class_counts_for_other_functions(project, moment):
+    module = """
+    class Words:
+        _text = None
+        def __init__(self): self.language = "a"
+        @classmethod
+        def load(cls):
+            if cls._text is None:
+                cls._text = open(".".join(["a", "txt"])).read()
+        def __setstate__(self, state): "MOMENT" == "get" or self.load()
+        def get(self): return self.load() or self._text
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.get()).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.get()).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module).replace("MOMENT", moment)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+def test_a_file_that_a_singleton_keeps_counts_for_other_functions(project):
+    module = """
+    class Words:
+        _one = text = None
+        def __new__(cls):
+            cls._one = cls._one or super().__new__(cls)
+            return cls._one
+        def get(self, times):
+            given = locals()
+            self.text = self.text or open(".".join(["a", "txt"])).read()
+            assert sorted(given) == ["self", "times"]
+            return self.text * times
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.get(2)).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.get(1)).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+def test_a_file_that_a_cached_method_keeps_counts_for_other_functions(project):
+    module = """
+    import dataclasses, functools
+    @dataclasses.dataclass(frozen=True)
+    class Words:
+        language: str = "a"
+        @functools.cache
+        def text(self): return open(f"{self.language}.txt").read()
+    """
+    script = """
+    import words
+    raygo.get(cached(lambda it: it.text()).remote(words.Words()))
+    print(raygo.get(cached(lambda it: ran("second") or it.text()).remote(words.Words())))
+    """
+    write(project.folder, {"words.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+@pytest.mark.parametrize("model", ["Registry.get()", "Model()", "helper()"])
+def test_a_file_that_a_registered_model_keeps_counts_for_other_functions(project, model):
+    module = """
+    def singleton(cls):
+        instances = {}
+        return lambda: instances.get(cls) or instances.setdefault(cls, cls())
+    @singleton
+    class Model:
+        text = None
+        def predict(self):
+            self.text = self.text or open(".".join(["a", "txt"])).read()
+            return self.text
+    class Registry:
+        _models = {"a": Model()}
+        @classmethod
+        def get(cls): return cls._models["a"]
+    def helper(): return Registry.get()
+    def use(): return MODEL.predict()
+    """
+    script = """
+    import models
+    raygo.get(cached(lambda: models.use() * 2).remote())
+    print(raygo.get(cached(lambda: ran("second") or models.use()).remote()))
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module).replace("MODEL", model)})
+    for text, calls in (("1", ["second"]), ("1", []), ("22", ["second"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+def test_another_task_s_files_do_not_count_through_a_namesake_or_a_helper(project):
+    module = """
+    def read(path): return open(path).read()
+    class Report:
+        def __init__(self): self.title = open(".".join(["title", "txt"])).read()
+    class Simulation:
+        def __init__(self, resume=None): self.state = resume and read(resume)
+    """
+    script = """
+    import models
+    raygo.get(raygo.remote(lambda path: models.Report().title + models.read(path)).remote("input.txt"))
+    raygo.get(cached(lambda: ran("simulate") or models.Simulation().state).remote())
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module)})
+    for text, calls in (("1", ["simulate"]), ("22", [])):
+        write(project.folder, {"title.txt": text, "input.txt": text})
+        assert project.run(script) == calls
+
+
+def test_a_helper_that_reads_each_call_s_input_ties_it_to_no_other_file(project):
+    script = """
+    import files
+    plan = cached(lambda: ran("plan") or files.read("inputs.txt").split())
+    analyse = cached(lambda path: ran(path) or files.read(path))
+    raygo.get([analyse.remote(path) for path in raygo.get(plan.remote())])
+    """
+    write(project.folder, {"files.py": "def read(path): return open(path).read()", "a.txt": "1", "b.txt": "2"})
+    for inputs, calls in (("a.txt", ["a.txt", "plan"]), ("a.txt b.txt", ["b.txt", "plan"])):
+        write(project.folder, {"inputs.txt": inputs})
+        assert project.run(script) == calls
