@@ -71,6 +71,9 @@ type attempt struct {
 	cancelled bool
 	forced    bool
 
+	// mayRetry says that it has failed in a way that its owner may retry.
+	mayRetry bool
+
 	// serves marks an actor's creation task whose constructor has returned. It was recorded as
 	// finished then.
 	serves bool
@@ -294,6 +297,7 @@ func (x *Executor) result(e *msg.Result) {
 		a.class.measure(ran)
 		a.noteFootprint()
 	}
+	a.mayRetry = e.Status == raygo.StatusRetry
 	w.detach(a)
 	switch {
 	case e.Status == raygo.StatusNotStarted:
@@ -381,7 +385,7 @@ func (a *attempt) release() {
 		cl.x.noteStay(msg.When(a.ticket.Since))
 	}
 	a.noteSeries()
-	cl.freeSlot(&a.slot)
+	cl.freeSlot(&a.slot, a.mayRetry)
 	a.unpin()
 	a.held = false
 	cl.job.running--
