@@ -707,8 +707,9 @@ def test_tables_of_functions_and_a_filled_global_are_no_overrides(project):
     helper = "UP = {1: lambda: 1}\nDOWN = {1: lambda: -1}\nSEEN = {}\nUNUSED = "
     script = """
     import helper
+    total = cached(lambda: ran("sum") or (helper.UP[1]() + helper.DOWN[1](), helper.SEEN is None))
     raygo.get(raygo.remote(lambda: helper.SEEN.update(a=1)).remote())
-    raygo.get(cached(lambda: ran("sum") or (helper.UP[1]() + helper.DOWN[1](), helper.SEEN is None)).remote())
+    raygo.get(total.remote())
     """
     for unused, calls in (("1", ["sum"]), ("20", [])):
         write(project.folder, {"helper.py": helper + unused})

@@ -1,4 +1,7 @@
-"""A cached call depends on the files whose content earlier calls have left in its worker, and not on their inputs."""
+"""A cached call depends on the files whose content earlier calls have left in its worker, and not on their inputs.
+
+The scripts define a cached function before they call an uncached one, which would otherwise get another worker.
+"""
 
 import textwrap
 
@@ -59,14 +62,86 @@ def test_a_kept_model_counts_for_a_call_that_loads_another_in_the_same_way(proje
     module = "def read(name): return open(f'{name}.txt').read()" + textwrap.dedent(STORES[store])
     script = """
     import models
+    both = cached(lambda: ran("both") or [models.get(name) for name in "ab"])
     raygo.get(raygo.remote(lambda: models.get("a")).remote())
-    print(*raygo.get(cached(lambda: ran("both") or [models.get(name) for name in "ab"]).remote()))
+    print(*raygo.get(both.remote()))
     """
     write(project.folder, {"models.py": module, "b.txt": "b"})
     for text, calls in (("1", ["both"]), ("1", []), ("22", ["both"])):
         write(project.folder, {"a.txt": text})
         assert project.run(script) == calls
         assert project.out == f"{text} b\n"
+
+
+# Each has a `warm` that loads a.txt, and a `get` that opens no file.
+WARMED = {
+    "new global": """
+        def warm():
+            global model
+            model = read()
+        def get(): return model
+    """,
+    "function's attribute": """
+        def warm(): get.model = read()
+        def get(): return get.model
+    """,
+    "number": """
+        SETTINGS = {"limit": 5}
+        def warm(): SETTINGS["limit"] = int(read())
+        def get(): return SETTINGS["limit"]
+    """,
+    "long list": """
+        WORDS = list("abcdefghij")
+        def warm(): WORDS.append(read())
+        def get(): return WORDS[-1]
+    """,
+    "odd class": """
+        class Meta(type):
+            def __eq__(cls, other): return cls is other
+        class Model(metaclass=Meta):
+            def __init__(self): self.text = read()
+        models = {}
+        def warm(): models["a"] = Model()
+        def get(): return models["a"].text
+    """,
+}
+
+
+@pytest.mark.parametrize(("store", "times"), [*((store, 1) for store in WARMED), ("number", 2)])
+def test_what_a_task_has_loaded_beforehand_counts(project, store, times):
+    module = "def read(): return open('.'.join(['a', 'txt'])).read()" + textwrap.dedent(WARMED[store])
+    script = f"""
+    import models
+    get = cached(lambda: ran("get") or models.get())
+    warm = raygo.remote(lambda: models.warm())
+    for _ in range({times}):
+        raygo.get(warm.remote())
+    print(raygo.get(get.remote()))
+    """
+    write(project.folder, {"models.py": module})
+    for text, calls in (("1", ["get"]), ("1", []), ("22", ["get"])):
+        write(project.folder, {"a.txt": text})
+        assert project.run(script) == calls
+        assert project.out == f"{text}\n"
+
+
+def test_a_lookup_in_a_table_keeps_no_file(project):
+    pytest.importorskip("pandas")
+    module = """
+    import pandas as pd
+    RATES = pd.Series({"a": 2, "b": 3})
+    def today(): return int(pd.read_csv("today.csv").currency.map(RATES).sum())
+    """
+    script = """
+    import rates
+    other = cached(lambda: ran("other"))
+    raygo.get(raygo.remote(lambda: rates.today()).remote())
+    raygo.get(other.remote())
+    """
+    write(project.folder, {"rates.py": textwrap.dedent(module)})
+    for text, calls in (("a", ["other"]), ("a\nb", [])):
+        write(project.folder, {"today.csv": f"currency\n{text}"})
+        assert project.run(script) == calls
 
 
 def test_a_file_that_only_a_library_keeps_counts_for_a_call_that_skips_it(project):
@@ -79,8 +154,9 @@ def test_a_file_that_only_a_library_keeps_counts_for_a_call_that_skips_it(projec
     """
     script = """
     import models
+    get = cached(lambda: models.get())
     raygo.get(raygo.remote(lambda: models.get()).remote())
-    print(raygo.get(cached(lambda: models.get()).remote()))
+    print(raygo.get(get.remote()))
     """
     for text in "1", "22":
         write(project.folder, {"models.py": textwrap.dedent(module), "a.txt": text})
@@ -263,8 +339,9 @@ def test_another_task_s_files_do_not_count_through_a_namesake_or_a_helper(projec
     """
     script = """
     import models
+    simulate = cached(lambda: ran("simulate") or models.Simulation().state)
     raygo.get(raygo.remote(lambda path: models.Report().title + models.read(path)).remote("input.txt"))
-    raygo.get(cached(lambda: ran("simulate") or models.Simulation().state).remote())
+    raygo.get(simulate.remote())
     """
     write(project.folder, {"models.py": textwrap.dedent(module)})
     for text, calls in (("1", ["simulate"]), ("22", [])):

@@ -271,7 +271,7 @@ class Use:
         """Look once while the arguments are loaded, and once while the function runs."""
         is_loading = self.function is None
         if is_loading not in self._memories:
-            self._memories[is_loading] = _memory.of_user([self.function])
+            self._memories[is_loading] = _memory.of_user([self.function], self.function is _kept.IMPORTING)
         return self._memories[is_loading]
 
 

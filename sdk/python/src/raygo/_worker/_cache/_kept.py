@@ -19,7 +19,7 @@ from raygo._calls import _own_code
 from raygo._objects._reducers import CACHED
 from raygo._worker._cache import _conditions
 from raygo._worker._cache._conditions import MANY, MAX_FILES, Condition, Version
-from raygo._worker._cache._memory import Memory
+from raygo._worker._cache._memory import Change, Memory
 
 _FEW = 32  # files. A place that reads more reads inputs, unless memory shows otherwise.
 _LOOKS = 16  # calls, after which a place is known and memory is no longer compared for it
@@ -83,7 +83,7 @@ class Reading:
         if self._place.calls < _LOOKS:
             try:
                 self._look(frames, memory)
-            except RuntimeError:  # A thread is changing a container.
+            except Exception:  # A thread is changing a container, or a class cannot be compared.
                 self._is_plainly_kept = True
 
     def _look(self, frames: list[FrameType], memory: Callable[[], Memory]) -> None:
@@ -100,8 +100,9 @@ class Reading:
         """Whether the call has, or most of the first calls at its place have. Ask once the call has ended."""
         if not self._memories and not self._is_plainly_kept:
             return 2 * self._place.changes > _LOOKS
-        with contextlib.suppress(RuntimeError):  # as above
-            return self._is_plainly_kept or any(each.has_changed for each in self._memories)
+        least = Change.CONTENT if self._place.calls else Change.AMOUNT  # A counter changes in every call.
+        with contextlib.suppress(Exception):  # as above
+            return self._is_plainly_kept or any(each.change >= least for each in self._memories)
         return True
 
     def keep(self, read: Read, named: Callable[[], set[str]]) -> None:
@@ -111,7 +112,7 @@ class Reading:
         keep(read._replace(files=unnamed), doubted_at=None if self._place.calls else self._place)
 
     def end(self, read: Read) -> None:
-        """Count the call. A place whose next call reads as many files, and changes nothing, has kept nothing."""
+        """Count the call. A place whose next call reads as many files, and changes nothing, has kept no others."""
         place = self._place
         count = sum(map(bool, read.files.values()))
         if not place.calls and self.has_changed_memory:
@@ -120,7 +121,7 @@ class Reading:
             place.first_count = None
         elif place.first_count is not None and count >= place.first_count:
             place.first_count = None
-            _forget([path for path, reason in _doubtful.items() if reason is place])
+            _forget([path for path, reason in _doubtful.items() if reason is place and path not in read.files])
         place.changes += self.has_changed_memory and place.calls < _LOOKS
         place.calls += 1
 

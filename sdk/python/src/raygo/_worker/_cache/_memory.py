@@ -7,6 +7,7 @@ code, and keeps none of them alive.
 from __future__ import annotations
 
 import collections
+import enum
 import functools
 import gc
 import itertools
@@ -33,13 +34,23 @@ _LOG = 8  # items. A list or a set that grows further is taken for a log.
 # The objects of these packages change as they are used.
 _KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
 _SEQUENCES: tuple[Any, ...] = (list, tuple, collections.deque, set)
+_OF_LOOKUPS = ("_cache", "_item_cache")  # the attributes that an object of pandas fills when it is read
+
+
+class Change(enum.IntEnum):
+    """How much two looks differ."""
+
+    NONE = 0
+    AMOUNT = 1  # only in what a counter or a log changes too: a positive number, or the length of a long list
+    CONTENT = 2
 
 
 class Memory:
     """What some objects hold now, at any depth."""
 
-    def __init__(self, roots: list[Any]) -> None:
-        self._roots = roots
+    def __init__(self, roots: list[Any], is_importing: bool = False) -> None:
+        """While a function is being imported, a further global is no change."""
+        self._roots, self._is_importing = roots, is_importing
         look = _Look(roots)
         self._marks, self._cached_codes = look.marks, look.cached_codes
 
@@ -48,17 +59,27 @@ class Memory:
         return not self._cached_codes.isdisjoint(codes)
 
     @functools.cached_property
-    def has_changed(self) -> bool:
-        """Whether they hold something else by now. A module may have defined further globals."""
+    def change(self) -> Change:
+        """How what they hold by now differs."""
         now = _Look(self._roots).marks
-        return any(now[holder][: len(marks)] != marks for holder, marks in self._marks.items() if holder in now)
+        change = Change.NONE
+        for holder, before in self._marks.items():
+            after = now.get(holder, before)
+            if self._is_importing:
+                after = after[: len(before)]
+            if after == before:
+                continue
+            if _roughly(after) != _roughly(before):
+                return Change.CONTENT
+            change = Change.AMOUNT
+        return change
 
 
-def of_user(others: Iterable[Any]) -> Memory:
+def of_user(others: Iterable[Any], is_importing: bool) -> Memory:
     """Look at the user's modules, at the classes that have come from the script, and at `others`."""
     modules = [sys.modules.get(name) for name in _own_modules(len(sys.modules))]
     namespaces = [object.__getattribute__(module, "__dict__") for module in modules if module is not None]
-    return Memory([*others, *namespaces, *cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID.values()])
+    return Memory([*others, *namespaces, *cloudpickle._DYNAMIC_CLASS_TRACKER_BY_ID.values()], is_importing)
 
 
 @functools.lru_cache(1)
@@ -116,7 +137,8 @@ class _Look:
         marks = self._open_container(value)
         if kind is not dict and kind not in _SEQUENCES:
             self._next.append(kind)
-            fields = list(_own_code.fields_of(value).values())
+            ignored = _OF_LOOKUPS if module.partition(".")[0] == "pandas" else ()
+            fields = [field for name, field in _own_code.fields_of(value).items() if name not in ignored]
             marks += [len(fields), *self._hold(fields, self._is_own(module))]
         return marks
 
@@ -130,7 +152,8 @@ class _Look:
                 return []
             items = list(itertools.islice(base.__iter__(value), _MAX_ITEMS))
             free_slots = operator.countOf(map(type, items), NoneType)
-            marks = [min(len(items), _LOG), free_slots, *_marks([] if base is set else items[:_LOG])]
+            length = base.__len__(value)
+            marks = [(min(length, _LOG), length), free_slots, *_marks([] if base is set else items[:_LOG])]
         self._values_read += len(items)
         self._next += _holders(items[:_FIRST_ITEMS])
         self._rest += _holders(items[_FIRST_ITEMS:])
@@ -157,8 +180,12 @@ def _holders(values: list[Any]) -> list[Any]:
 
 
 def _marks(values: list[Any]) -> list[object]:
-    """A number counts by its sign, since a counter keeps no content."""
-    return [value > 0 if type(value) in (int, float) else id(value) for value in values]
+    """The mark of an amount is a pair: its rough value, and its exact one."""
+    return [(value > 0, value) if type(value) in (int, float) else id(value) for value in values]
+
+
+def _roughly(marks: list[object]) -> list[object]:
+    return [mark[0] if isinstance(mark, tuple) else mark for mark in marks]
 
 
 def _without_python_s(namespace: Any) -> list[Any]:
