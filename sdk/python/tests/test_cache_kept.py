@@ -47,6 +47,21 @@ STORES = {
         def state(local=threading.local()): return vars(local)
         def get(name): return state().get(name) or state().setdefault(name, read(name))
     """,
+    "columns": """
+        import pandas as pd
+        TABLE = pd.DataFrame(index=[0])
+        def get(name):
+            if name not in TABLE:
+                TABLE[name] = read(name)
+            return TABLE[name][0]
+    """,
+    "array": """
+        import numpy as np
+        CODES = np.zeros(200, int)
+        def get(name):
+            CODES[ord(name)] = CODES[ord(name)] or int(read(name), 16)
+            return f"{CODES[ord(name)]:x}"
+    """,
     "cached class": """
         import functools
         @functools.lru_cache(4)
@@ -125,8 +140,36 @@ def test_what_a_task_has_loaded_beforehand_counts(project, store, times):
         assert project.out == f"{text}\n"
 
 
+@pytest.mark.parametrize("order", ["import models; models.get('a')", "a = read('a'); import models; models.put(a)"])
+def test_a_module_that_a_call_imports_after_a_read_may_keep_a_file(project, order):
+    module = """
+    KEPT = {}
+    def put(text): KEPT["a"] = text
+    def get(name): return KEPT.get(name) or KEPT.setdefault(name, open(f"{name}.txt").read())
+    """
+    script = f"""
+    def read(name): return open(name + ".txt").read()
+
+    @cached
+    def first():
+        read("input"); {order}
+
+    @cached
+    def second():
+        import models
+        return models.get("a") + models.get("b")
+
+    raygo.get(first.remote())
+    print(raygo.get(second.remote()))
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module), "input.txt": "x", "b.txt": "b"})
+    for text in "1", "22":
+        write(project.folder, {"a.txt": text})
+        project.run(script)
+        assert project.out == f"{text}b\n"
+
+
 def test_a_lookup_in_a_table_keeps_no_file(project):
-    pytest.importorskip("pandas")
     module = """
     import pandas as pd
     RATES = pd.Series({"a": 2, "b": 3})

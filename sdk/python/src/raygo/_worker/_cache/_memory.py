@@ -49,8 +49,9 @@ class Memory:
     """What some objects hold now, at any depth."""
 
     def __init__(self, roots: list[Any], is_importing: bool = False) -> None:
-        """While a function is being imported, a further global is no change."""
+        """While a function is being imported, a further global or module is no change."""
         self._roots, self._is_importing = roots, is_importing
+        self._modules = _own_modules(len(sys.modules))
         look = _Look(roots)
         self._marks, self._cached_codes = look.marks, look.cached_codes
 
@@ -61,6 +62,8 @@ class Memory:
     @functools.cached_property
     def change(self) -> Change:
         """How what they hold by now differs."""
+        if not self._is_importing and _own_modules(len(sys.modules)) != self._modules:
+            return Change.CONTENT  # The first look has not seen what a new module held.
         now = _Look(self._roots).marks
         change = Change.NONE
         for holder, before in self._marks.items():
@@ -134,6 +137,10 @@ class _Look:
         module = str(kind.__module__)
         if issubclass(kind, ModuleType) or module.partition(".")[0] in _KEEP_NO_CONTENT:
             return []
+        if module == "numpy" and kind.__name__ == "ndarray":
+            return self._open_array(value)
+        if module.startswith("pandas") and kind.__name__ == "BlockManager":  # the native part of a DataFrame
+            return _marks(value.axes)
         marks = self._open_container(value)
         if kind is not dict and kind not in _SEQUENCES:
             self._next.append(kind)
@@ -158,6 +165,14 @@ class _Look:
         self._next += _holders(items[:_FIRST_ITEMS])
         self._rest += _holders(items[_FIRST_ITEMS:])
         return marks
+
+    def _open_array(self, array: Any) -> list[object]:
+        if not array.flags.writeable or array.dtype.kind not in "biufO":
+            return []
+        items = array.flat[:_MAX_ITEMS]
+        self._values_read += _FIRST_ITEMS
+        exact = hash(items.tobytes())
+        return [(exact if array.dtype.kind == "O" else hash((items > 0).tobytes()), exact)]
 
     def _open_cache(self, cache: Any) -> list[object]:
         """A cache that keeps growing says nothing of files, unless it is around the code that reads them."""
