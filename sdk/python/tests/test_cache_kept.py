@@ -55,12 +55,11 @@ STORES = {
                 TABLE[name] = read(name)
             return TABLE[name][0]
     """,
-    "array": """
-        import numpy as np
-        CODES = np.zeros(200, int)
-        def get(name):
-            CODES[ord(name)] = CODES[ord(name)] or int(read(name), 16)
-            return f"{CODES[ord(name)]:x}"
+    "beside a table": """
+        import types
+        RECORDS = [{field: n for field in range(20)} for n in range(1000)]
+        STATE = types.SimpleNamespace(texts={})
+        def get(name): return STATE.texts.get(name) or STATE.texts.setdefault(name, read(name))
     """,
     "cached class": """
         import functools
@@ -167,6 +166,26 @@ def test_a_module_that_a_call_imports_after_a_read_may_keep_a_file(project, orde
         write(project.folder, {"a.txt": text})
         project.run(script)
         assert project.out == f"{text}b\n"
+
+
+def test_an_array_whose_memory_is_gone_is_not_read(project):
+    module = """
+    import numpy as np
+    from multiprocessing.shared_memory import SharedMemory
+    def total():
+        global last
+        n = int(open("a.txt").read())
+        memory = SharedMemory(create=True, size=80)
+        last = np.ndarray(10, "i8", buffer=memory.buf)
+        last[:] = n
+        result = int(last.sum())
+        memory.close()
+        memory.unlink()
+        return result
+    """
+    write(project.folder, {"sums.py": textwrap.dedent(module), "a.txt": "3"})
+    project.run("import sums; print([raygo.get(cached(lambda n: sums.total()).remote(n)) for n in (1, 2)])")
+    assert project.out == "[30, 30]\n"
 
 
 def test_a_lookup_in_a_table_keeps_no_file(project):

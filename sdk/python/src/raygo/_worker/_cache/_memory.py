@@ -1,7 +1,7 @@
 """Tells whether a call has changed something that outlasts it, such as a global, a class attribute or a closure.
 
 It compares two looks at the objects that the user's modules, classes and functions hold. A look runs none of their
-code, and keeps none of them alive.
+code, and keeps none of them alive. Nor does it read native memory: an array's may have been unmapped.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from raygo._env import _search
 from raygo._objects._reducers import CACHED
 from raygo._objects._values import SCALARS
 
-# A look goes by breadth through the user's own objects, and then through the rest: the insides of libraries' objects,
-# and the later items of containers. These bound the values that it reads in each of the two.
-_MAX_OWN, _MAX_REST = 50_000, 10_000
+# A look goes by breadth through the user's own objects, then the insides of libraries' objects, and then the later
+# items of containers. These bound the values that it reads in each of the three.
+_MAX_OWN, _MAX_IN_LIBRARIES, _MAX_LATER = 50_000, 10_000, 10_000
 _FIRST_ITEMS, _MAX_ITEMS = 16, 1024  # of a container
 _LOG = 8  # items. A list or a set that grows further is taken for a log.
 # The objects of these packages change as they are used.
@@ -41,7 +41,7 @@ class Change(enum.IntEnum):
     """How much two looks differ."""
 
     NONE = 0
-    AMOUNT = 1  # only in what a counter or a log changes too: a positive number, or the length of a long list
+    AMOUNT = 1  # only as with a counter or a log: in a number that keeps its sign, or in the length of a long list
     CONTENT = 2
 
 
@@ -96,14 +96,16 @@ class _Look:
         self.cached_codes: set[CodeType] = set()
         self._is_own = functools.cache(_own_code.is_own)
         self._values_read = 0
-        self._next = list(roots)
-        self._rest: list[Any] = []
-        self._visit(self._next, _MAX_OWN)
-        self._next = self._rest
-        self._visit(self._rest, _MAX_REST)
+        self._next: list[Any] = []  # the queue that is being visited
+        self._in_libraries: list[Any] = []
+        self._later: list[Any] = []
+        self._visit(list(roots), _MAX_OWN)
+        self._visit(self._in_libraries, _MAX_IN_LIBRARIES)
+        self._in_libraries = self._later
+        self._visit(self._later, _MAX_LATER)
 
     def _visit(self, queue: list[Any], limit: int) -> None:
-        self._values_read = 0
+        self._next, self._values_read = queue, 0
         for value in queue:
             if self._values_read > limit:
                 return
@@ -137,8 +139,6 @@ class _Look:
         module = str(kind.__module__)
         if issubclass(kind, ModuleType) or module.partition(".")[0] in _KEEP_NO_CONTENT:
             return []
-        if module == "numpy" and kind.__name__ == "ndarray":
-            return self._open_array(value)
         if module.startswith("pandas") and kind.__name__ == "BlockManager":  # the native part of a DataFrame
             return _marks(value.axes)
         marks = self._open_container(value)
@@ -163,16 +163,8 @@ class _Look:
             marks = [(min(length, _LOG), length), free_slots, *_marks([] if base is set else items[:_LOG])]
         self._values_read += len(items)
         self._next += _holders(items[:_FIRST_ITEMS])
-        self._rest += _holders(items[_FIRST_ITEMS:])
+        self._later += _holders(items[_FIRST_ITEMS:])
         return marks
-
-    def _open_array(self, array: Any) -> list[object]:
-        if not array.flags.writeable or array.dtype.kind not in "biufO":
-            return []
-        items = array.flat[:_MAX_ITEMS]
-        self._values_read += _FIRST_ITEMS
-        exact = hash(items.tobytes())
-        return [(exact if array.dtype.kind == "O" else hash((items > 0).tobytes()), exact)]
 
     def _open_cache(self, cache: Any) -> list[object]:
         """A cache that keeps growing says nothing of files, unless it is around the code that reads them."""
@@ -186,7 +178,7 @@ class _Look:
 
     def _hold(self, values: list[Any], is_own: bool) -> list[object]:
         self._values_read += len(values)
-        (self._next if is_own else self._rest).extend(_holders(values))
+        (self._next if is_own else self._in_libraries).extend(_holders(values))
         return _marks(values)
 
 
@@ -196,7 +188,7 @@ def _holders(values: list[Any]) -> list[Any]:
 
 def _marks(values: list[Any]) -> list[object]:
     """The mark of an amount is a pair: its rough value, and its exact one."""
-    return [(value > 0, value) if type(value) in (int, float) else id(value) for value in values]
+    return [((value > 0) - (value < 0), value) if type(value) in (int, float) else id(value) for value in values]
 
 
 def _roughly(marks: list[object]) -> list[object]:
