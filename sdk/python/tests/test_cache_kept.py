@@ -168,6 +168,31 @@ def test_a_module_that_a_call_imports_after_a_read_may_keep_a_file(project, orde
         assert project.out == f"{text}b\n"
 
 
+@pytest.mark.parametrize("env", [{}, {"preload_modules": ["models"]}], ids=["lazy", "preloaded"])
+def test_a_file_that_is_mapped_for_writing_and_only_read_counts(project, env):
+    module = f"""
+    import functools, numpy as np
+    load = functools.cache(lambda: np.memmap(".".join(["a", "bin"])))
+    {"load()" if env else ""}
+    """
+    script = f"""
+    raygo.shutdown()
+    raygo.init("local", num_cpus=1, runtime_env={env})
+
+    @cached
+    def get(n):
+        import models
+        return ran(n) or int(models.load()[n])
+
+    print([raygo.get(get.remote(n)) for n in range(2)])
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module)})
+    for text, calls in (("ab", ["0", "1"]), ("ab", []), ("cde", ["0", "1"])):
+        write(project.folder, {"a.bin": text})
+        assert project.run(script) == calls
+        assert project.out == f"{list(text.encode()[:2])}\n"
+
+
 def test_an_array_whose_memory_is_gone_is_not_read(project):
     module = """
     import numpy as np

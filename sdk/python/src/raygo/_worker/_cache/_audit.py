@@ -71,8 +71,9 @@ class Use:
         self.on_query: Callable[[list[str], list[FrameType]], None] | None = None
         self.has_relative = False
         self.has_subprocess = False
-        # What the command lines of its subprocesses may name, apart from programs. Each may be input or output.
-        self._in_commands: dict[str, Version] = {}
+        # What its subprocesses' command lines may name, apart from programs, and what it has opened with "r+". Each is
+        # an input unless it changes.
+        self._may_be_outputs: dict[str, Version] = {}
         self.took = self._began = 0.0  # seconds
         # Why the rest is incomplete, or "".
         self.problem = _problem
@@ -93,7 +94,7 @@ class Use:
         global _current
         _current = self._outer
         self.took = time.monotonic() - self._began
-        self._note_outputs_of_commands()
+        self._note_outputs()
 
     def inputs(self) -> dict[str, Version]:
         """Return the files that it has only read."""
@@ -211,6 +212,9 @@ class Use:
         elif event in ("os.listdir", "os.scandir"):
             self.listed.add(path)
             self._note_read(path, frame)
+        elif flags & (os.O_RDWR | os.O_CREAT | os.O_TRUNC) == os.O_RDWR and path not in self.written:  # as by np.memmap
+            self._may_be_outputs.setdefault(path, _conditions.version(path))
+            self._note_read(path, frame)
         elif flags & (os.O_WRONLY | os.O_RDWR):
             self.written.add(path)
             self._overwritten.add(path)
@@ -230,8 +234,8 @@ class Use:
                 return
             version = _conditions.version(path)
             is_program = version and (word == texts[0] or word.endswith(_SCRIPTS))
-            if not is_program and len(self._in_commands) < _MAX_WORDS:
-                self._in_commands.setdefault(path, version)
+            if not is_program and len(self._may_be_outputs) < _MAX_WORDS:
+                self._may_be_outputs.setdefault(path, version)
             if version:
                 self._note_read(path, frame)
             elif _paths.is_likely(word) and not _SHELL.search(word) and not os.path.exists(path):
@@ -240,8 +244,8 @@ class Use:
                 continue
             self.has_relative |= path.startswith(os.getcwd())
 
-    def _note_outputs_of_commands(self) -> None:
-        for path, version in self._in_commands.items():
+    def _note_outputs(self) -> None:
+        for path, version in self._may_be_outputs.items():
             now = _conditions.version(path)
             if now != version:
                 if now is None:
@@ -250,7 +254,7 @@ class Use:
                 self._overwritten.add(path)
                 self.written.add(path)
                 self.has_relative = True
-        self._in_commands.clear()
+        self._may_be_outputs.clear()
 
     def _note_read(self, path: str, frame: FrameType | None) -> None:
         frames = _frames_from(frame)
