@@ -3,11 +3,20 @@
 The scripts define a cached function before they call an uncached one, which would otherwise get another worker.
 """
 
+import itertools
 import textwrap
 
 import pytest
 from peers import write
 from test_cache import Project
+
+from raygo._worker._cache._memory import Change, Memory
+
+COUNT = itertools.count()
+
+
+class Model:
+    __slots__ = ("__weakref__",)
 
 
 @pytest.fixture
@@ -191,6 +200,50 @@ def test_a_file_that_is_mapped_for_writing_and_only_read_counts(project, env):
         write(project.folder, {"a.bin": text})
         assert project.run(script) == calls
         assert project.out == f"{list(text.encode()[:2])}\n"
+
+
+@pytest.mark.parametrize("wait", ["time.sleep(0.5)", "None"], ids=["between calls", "in a call"])
+def test_a_file_that_a_thread_reads_ahead_counts(project, wait):
+    module = f"""
+    import concurrent.futures, time
+    pool, ahead = concurrent.futures.ThreadPoolExecutor(1), {{}}
+    def read(n):
+        {wait}
+        text = open(f"part{{n}}").read()
+        open("signs", "a").write("x")
+        return text
+    def step(n):
+        text = ahead.pop(n).result() if n else ""
+        ahead[n + 1] = pool.submit(lambda: time.sleep(0.05) or read(n + 1))
+        {wait != "None"} or ahead[n + 1].result()
+        return text
+    """
+    script = """
+    import time, models
+    step = cached(lambda n: models.step(n))
+    warm = raygo.remote(lambda n: models.step(n))
+    open("signs", "w").close()
+    for n in range(2):
+        raygo.get(warm.remote(n))
+        while os.path.getsize("signs") <= n:
+            time.sleep(0.01)
+    print(raygo.get(step.remote(2)))
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module), "part1": "a", "part3": "c"})
+    for text in "1", "22":
+        write(project.folder, {"part2": text})
+        project.run(script)
+        assert project.out == f"{text}\n"
+
+
+@pytest.mark.parametrize("make", [Model, lambda: f"{next(COUNT):1000}"], ids=["object", "text"])
+def test_a_value_at_the_address_of_the_one_that_it_replaces_is_a_change(make):
+    for _ in range(20):
+        slot = [make()]
+        memory = Memory([slot])
+        slot[0] = None
+        slot[0] = make()
+        assert memory.change is Change.CONTENT
 
 
 def test_an_array_whose_memory_is_gone_is_not_read(project):

@@ -50,6 +50,7 @@ _problem = ""
 _imported = 0  # the length of sys.modules at the last `note_edits`
 
 _current: Use | None = None
+_between: _Between | None = None
 
 
 class Use:
@@ -88,6 +89,7 @@ class Use:
         global _current
         _install()
         self._outer, _current = _current, self
+        _keep_what_threads_have_read()
         self._began = time.monotonic()
 
     def __exit__(self, *_error: object) -> None:
@@ -245,7 +247,7 @@ class Use:
             self.has_relative |= path.startswith(os.getcwd())
 
     def _note_outputs(self) -> None:
-        for path, version in self._may_be_outputs.items():
+        for path, version in list(self._may_be_outputs.items()):
             now = _conditions.version(path)
             if now != version:
                 if now is None:
@@ -270,6 +272,8 @@ class Use:
             self._overwritten.discard(path)
             self.read[path] = _conditions.version(path)
         self.readings[site].paths.add(path)
+        if _thread.get_ident() != self._thread:
+            self.readings[site].threads.add(_thread.get_ident())
 
     def _first_memory(self) -> _memory.Memory:
         """Look once while the arguments are loaded, and once while the function runs."""
@@ -277,6 +281,29 @@ class Use:
         if is_loading not in self._memories:
             self._memories[is_loading] = _memory.of_user([self.function], self.function is _kept.IMPORTING)
         return self._memories[is_loading]
+
+
+class _Between(Use):
+    """What other threads do while no call runs, such as loading a model ahead."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.function = _Between
+
+    def _note_read(self, path: str, frame: FrameType | None) -> None:
+        self._overwritten.discard(path)
+        self.read.setdefault(path, _conditions.version(path))
+
+
+def _keep_what_threads_have_read() -> None:
+    global _between
+    use = _between
+    if use is None or use.read or use.written or use.missing:
+        _between = _Between()
+    if use is not None and use.read:
+        use._note_outputs()
+        _kept.keep(use._read_of(set(use.read) - use._overwritten))
+        retain(use)
 
 
 def _words_in(command: list[str]) -> set[str]:
@@ -370,6 +397,8 @@ def _hook(event: str, args: tuple[Any, ...]) -> None:
     if event == "compile" and (type(args[0]) is not bytes or _QUERIED not in args[0]):  # as for `ast.literal_eval`
         return
     use = _current
+    if use is None and _between is not None and _between._thread != _thread.get_ident():
+        use = _between
     if use is not None:
         try:
             use.note(event, args, sys._getframe(1))

@@ -68,6 +68,7 @@ class Reading:
     def __init__(self, site: Site, frames: list[FrameType], function: object, memory: Callable[[], Memory]) -> None:
         """`function` is the task's, or IMPORTING. `memory` gives the user's, as it was at the call's first read."""
         self.paths: set[str] = set()
+        self.threads: set[int] = set()  # those that have read here, apart from the call's own
         self.importer = ""  # the user's module whose import this is. The call's key has the globals that it has made.
         if function is IMPORTING:
             modules = [str(frame.f_globals.get("__name__")) for frame in frames if frame.f_code.co_name == "<module>"]
@@ -98,6 +99,8 @@ class Reading:
     @functools.cached_property
     def has_changed_memory(self) -> bool:
         """Whether the call has, or most of the first calls at its place have. Ask once the call has ended."""
+        if self.threads and not self.threads.isdisjoint(sys._current_frames()):
+            return True  # A thread that outlasts the call may hand its file to a later one.
         if not self._memories and not self._is_plainly_kept:
             return 2 * self._place.changes > _LOOKS
         least = Change.CONTENT if self._place.calls else Change.AMOUNT  # A counter changes in every call.

@@ -7,6 +7,7 @@ code, and keeps none of them alive. Nor does it read native memory: an array's m
 from __future__ import annotations
 
 import collections
+import contextlib
 import enum
 import functools
 import gc
@@ -14,6 +15,7 @@ import itertools
 import operator
 import sys
 import threading
+import weakref
 from collections.abc import Iterable
 from types import CodeType, FunctionType, ModuleType, NoneType
 from typing import Any
@@ -34,6 +36,7 @@ _LOG = 8  # items. A list or a set that grows further is taken for a log.
 # The objects of these packages change as they are used.
 _KEEP_NO_CONTENT = SERVICES | {"pathlib", "raygo"}
 _SEQUENCES: tuple[Any, ...] = (list, tuple, collections.deque, set)
+_BY_VALUE = frozenset((int, float, str, bytes))
 _OF_LOOKUPS = ("_cache", "_item_cache")  # the attributes that an object of pandas fills when it is read
 
 
@@ -53,7 +56,7 @@ class Memory:
         self._roots, self._is_importing = roots, is_importing
         self._modules = _own_modules(len(sys.modules))
         look = _Look(roots)
-        self._marks, self._cached_codes = look.marks, look.cached_codes
+        self._marks, self._objects, self._cached_codes = look.marks, look.objects, look.cached_codes
 
     def has_cache_around(self, codes: set[CodeType]) -> bool:
         """Say whether a `functools.cache` keeps the result of one of these."""
@@ -65,6 +68,8 @@ class Memory:
         if not self._is_importing and _own_modules(len(sys.modules)) != self._modules:
             return Change.CONTENT  # The first look has not seen what a new module held.
         now = _Look(self._roots).marks
+        if any(ref() is None and address in now for address, ref in self._objects.items()):
+            return Change.CONTENT  # A new object has the address of one that was freed.
         change = Change.NONE
         for holder, before in self._marks.items():
             after = now.get(holder, before)
@@ -93,6 +98,7 @@ def _own_modules(_module_count: int) -> list[str]:
 class _Look:
     def __init__(self, roots: list[Any]) -> None:
         self.marks: dict[int, list[object]] = {}  # for each object's id(), what differs once it holds something else
+        self.objects: dict[int, weakref.ref[Any]] = {}  # those of them that allow it, apart from code
         self.cached_codes: set[CodeType] = set()
         self._is_own = functools.cache(_own_code.is_own)
         self._values_read = 0
@@ -144,6 +150,8 @@ class _Look:
         marks = self._open_container(value)
         if kind is not dict and kind not in _SEQUENCES:
             self._next.append(kind)
+            with contextlib.suppress(TypeError):
+                self.objects[id(value)] = weakref.ref(value)
             ignored = _OF_LOOKUPS if module.partition(".")[0] == "pandas" else ()
             fields = [field for name, field in _own_code.fields_of(value).items() if name not in ignored]
             marks += [len(fields), *self._hold(fields, self._is_own(module))]
@@ -187,8 +195,15 @@ def _holders(values: list[Any]) -> list[Any]:
 
 
 def _marks(values: list[Any]) -> list[object]:
-    """The mark of an amount is a pair: its rough value, and its exact one."""
-    return [((value > 0) - (value < 0), value) if type(value) in (int, float) else id(value) for value in values]
+    """The mark of an amount is a tuple, which begins with its rough value."""
+    return [id(value) if type(value) not in _BY_VALUE else _mark_of_scalar(value) for value in values]
+
+
+def _mark_of_scalar(value: Any) -> object:
+    """A new value may have the address of the one that it replaces, or equal that."""
+    if type(value) in (str, bytes):
+        return id(value) ^ hash(value)
+    return (value > 0) - (value < 0), value, id(value)
 
 
 def _roughly(marks: list[object]) -> list[object]:
