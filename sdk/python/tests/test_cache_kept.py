@@ -3,20 +3,14 @@
 The scripts define a cached function before they call an uncached one, which would otherwise get another worker.
 """
 
-import itertools
 import textwrap
 
+import numpy as np
 import pytest
 from peers import write
 from test_cache import Project
 
 from raygo._worker._cache._memory import Change, Memory
-
-COUNT = itertools.count()
-
-
-class Model:
-    __slots__ = ("__weakref__",)
 
 
 @pytest.fixture
@@ -236,14 +230,63 @@ def test_a_file_that_a_thread_reads_ahead_counts(project, wait):
         assert project.out == f"{text}\n"
 
 
-@pytest.mark.parametrize("make", [Model, lambda: f"{next(COUNT):1000}"], ids=["object", "text"])
-def test_a_value_at_the_address_of_the_one_that_it_replaces_is_a_change(make):
-    for _ in range(20):
-        slot = [make()]
-        memory = Memory([slot])
-        slot[0] = None
-        slot[0] = make()
+def test_a_value_at_the_address_of_the_one_that_it_replaces_is_a_change():
+    texts, models = [f"{0:1000}"], {1: object()}
+    for n in range(2, 20):
+        memory = Memory([texts])
+        texts[0] = None
+        texts[0] = f"{n:1000}"
         assert memory.change is Change.CONTENT
+        memory = Memory([models])
+        models.clear()
+        models[n] = object()
+        assert memory.change is Change.CONTENT
+
+
+def test_an_array_can_be_resized_after_a_look():
+    arrays = {"a": np.zeros(3)}
+    memory = Memory([arrays])
+    arrays["a"].resize(5, refcheck=False)
+    assert memory.change is Change.NONE
+
+
+def test_an_input_that_a_call_s_own_pool_reads_is_not_kept(project):
+    script = """
+    from concurrent.futures import ThreadPoolExecutor
+
+    @cached
+    def size(n):
+        with ThreadPoolExecutor(1) as pool:
+            return ran(n) or pool.submit(lambda: len(open(f"part{n}").read())).result()
+
+    [raygo.get(size.remote(n)) for n in range(5)]
+    """
+    write(project.folder, {f"part{n}": "1" for n in range(5)})
+    project.run(script)
+    write(project.folder, {"part1": "22"})
+    assert project.run(script) == ["1"]
+
+
+def test_a_file_that_a_loader_makes_and_then_maps_counts(project):
+    module = """
+    import functools, os, numpy as np
+    @functools.cache
+    def load(name):
+        if not os.path.exists(f"{name}.bin"):
+            with open(f"{name}.bin", "w") as file:
+                file.write("ab")
+        return np.memmap(f"{name}.bin")
+    """
+    script = """
+    import models
+    get = cached(lambda n: int(models.load("a")[n]))
+    print([raygo.get(get.remote(n)) for n in range(2)])
+    """
+    write(project.folder, {"models.py": textwrap.dedent(module)})
+    project.run(script)
+    write(project.folder, {"a.bin": "cde"})
+    project.run(script)
+    assert project.out == f"{list(b'cd')}\n"
 
 
 def test_an_array_whose_memory_is_gone_is_not_read(project):

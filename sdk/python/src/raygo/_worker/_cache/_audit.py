@@ -214,7 +214,7 @@ class Use:
         elif event in ("os.listdir", "os.scandir"):
             self.listed.add(path)
             self._note_read(path, frame)
-        elif flags & (os.O_RDWR | os.O_CREAT | os.O_TRUNC) == os.O_RDWR and path not in self.written:  # as by np.memmap
+        elif flags & (os.O_RDWR | os.O_CREAT | os.O_TRUNC) == os.O_RDWR:  # as by np.memmap
             self._may_be_outputs.setdefault(path, _conditions.version(path))
             self._note_read(path, frame)
         elif flags & (os.O_WRONLY | os.O_RDWR):

@@ -200,6 +200,8 @@ def _is_own(frame: FrameType) -> bool:
 
 def _tables_of(frame: FrameType) -> list[Any]:
     """List the tables that a library's running function names, such as that of linecache."""
+    if frame.f_globals.get("__name__") == "threading":  # Its table has the running threads.
+        return []
     named = map(frame.f_globals.get, (frame.f_code.co_name, *frame.f_code.co_names))
     return [value for value in named if type(value) in (dict, CACHED)]
 

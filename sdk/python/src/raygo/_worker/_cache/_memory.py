@@ -1,13 +1,13 @@
 """Tells whether a call has changed something that outlasts it, such as a global, a class attribute or a closure.
 
 It compares two looks at the objects that the user's modules, classes and functions hold. A look runs none of their
-code, and keeps none of them alive. Nor does it read native memory: an array's may have been unmapped.
+code. It keeps no reference to them, not even a weak one, which would forbid an array's `resize`. Nor does it read
+native memory: an array's may have been unmapped.
 """
 
 from __future__ import annotations
 
 import collections
-import contextlib
 import enum
 import functools
 import gc
@@ -15,7 +15,6 @@ import itertools
 import operator
 import sys
 import threading
-import weakref
 from collections.abc import Iterable
 from types import CodeType, FunctionType, ModuleType, NoneType
 from typing import Any
@@ -56,7 +55,7 @@ class Memory:
         self._roots, self._is_importing = roots, is_importing
         self._modules = _own_modules(len(sys.modules))
         look = _Look(roots)
-        self._marks, self._objects, self._cached_codes = look.marks, look.objects, look.cached_codes
+        self._marks, self._cached_codes = look.marks, look.cached_codes
 
     def has_cache_around(self, codes: set[CodeType]) -> bool:
         """Say whether a `functools.cache` keeps the result of one of these."""
@@ -68,8 +67,6 @@ class Memory:
         if not self._is_importing and _own_modules(len(sys.modules)) != self._modules:
             return Change.CONTENT  # The first look has not seen what a new module held.
         now = _Look(self._roots).marks
-        if any(ref() is None and address in now for address, ref in self._objects.items()):
-            return Change.CONTENT  # A new object has the address of one that was freed.
         change = Change.NONE
         for holder, before in self._marks.items():
             after = now.get(holder, before)
@@ -98,7 +95,6 @@ def _own_modules(_module_count: int) -> list[str]:
 class _Look:
     def __init__(self, roots: list[Any]) -> None:
         self.marks: dict[int, list[object]] = {}  # for each object's id(), what differs once it holds something else
-        self.objects: dict[int, weakref.ref[Any]] = {}  # those of them that allow it, apart from code
         self.cached_codes: set[CodeType] = set()
         self._is_own = functools.cache(_own_code.is_own)
         self._values_read = 0
@@ -150,8 +146,6 @@ class _Look:
         marks = self._open_container(value)
         if kind is not dict and kind not in _SEQUENCES:
             self._next.append(kind)
-            with contextlib.suppress(TypeError):
-                self.objects[id(value)] = weakref.ref(value)
             ignored = _OF_LOOKUPS if module.partition(".")[0] == "pandas" else ()
             fields = [field for name, field in _own_code.fields_of(value).items() if name not in ignored]
             marks += [len(fields), *self._hold(fields, self._is_own(module))]
@@ -160,7 +154,9 @@ class _Look:
     def _open_container(self, value: Any) -> list[object]:
         if issubclass(type(value), dict):
             items = list(itertools.islice(dict.values(value), _MAX_ITEMS))
-            marks = [dict.__len__(value), *_marks(items)]
+            # A new value may have the address of the one that it replaces, and then only its key differs.
+            keys = [hash(key) for key in itertools.islice(dict.keys(value), _FIRST_ITEMS) if type(key) in _BY_VALUE]
+            marks = [dict.__len__(value), *keys, *_marks(items)]
         else:
             base = next((base for base in _SEQUENCES if issubclass(type(value), base)), None)
             if base is None:
