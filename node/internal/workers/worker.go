@@ -150,8 +150,8 @@ func (w *worker) run(env map[string]string) {
 	if env[gateway.WorkerMark] != "" {
 		p.MarkProxy()
 	}
-	err = w.welcome(p, conn)
-	defer w.probe.Close()
+	inside, err := w.welcome(p, conn)
+	defer inside.Close()
 	if err != nil {
 		process.Kill()
 		<-process.Done()
@@ -243,37 +243,38 @@ func (w *worker) failed(reason string) {
 }
 
 // welcome speaks the handshake with a fresh worker.
-func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
+// It returns the worker's own probe, since that of a script's driver may replace w.probe at any time.
+func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) (*probe.Worker, error) {
 	_ = conn.SetReadDeadline(time.Now().Add(w.pool.WorkerStart))
 	t, b, err := conn.Read()
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && w.job.PythonCode != nil:
-		return fmt.Errorf("the worker did not register within %s", w.pool.WorkerStart)
+		return nil, fmt.Errorf("the worker did not register within %s", w.pool.WorkerStart)
 	case err != nil && w.job.PythonCode != nil:
-		return fmt.Errorf("the worker did not register: %w", err)
+		return nil, fmt.Errorf("the worker did not register: %w", err)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?",
+		return nil, fmt.Errorf("the program did not register within %s; does its main call raygo.Main or raygo.Init?",
 			w.pool.WorkerStart)
 	case err != nil:
-		return fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? "+
+		return nil, fmt.Errorf("the program ended before it registered; does its main call raygo.Main or raygo.Init? "+
 			"If main can fail before that call, begin it with raygo.ServeIfWorker(): %w", err)
 	}
 	_ = conn.SetReadDeadline(time.Time{})
 	hello, err := p.ParseHello(t, b)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if hello.Role != ipc.RoleWorker {
-		return fmt.Errorf("the process says it is a %s", hello.Role)
+		return nil, fmt.Errorf("the process says it is a %s", hello.Role)
 	}
 	if hello.Spool {
 		if err := conn.OfferSpool(); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	inside, err := probe.New(conn, hello.Dumps, w.pool.Probes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer inside.Welcomed()
 	if hello.TellsLoading {
@@ -288,7 +289,7 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) error {
 			w.pool.Loop.Step(&msg.WorkerStarted{Worker: w.id, Proc: id, PID: pid})
 		}
 	})
-	return err
+	return inside, err
 }
 
 // killAfter kills a process that has not ended by itself after a while.
