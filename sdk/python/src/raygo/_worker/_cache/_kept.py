@@ -12,7 +12,7 @@ import itertools
 import sys
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass, field
-from types import CodeType, FrameType
+from types import CodeType, FrameType, FunctionType
 from typing import Any, NamedTuple
 
 from raygo._calls import _own_code
@@ -220,5 +220,12 @@ def _qualified_names(of: CodeType, scope: dict[str, Any]) -> list[str]:
     if sys.version_info >= (3, 11):
         return [of.co_qualname]
     classes = [value for value in list(scope.values()) if issubclass(type(value), type)]
-    homes = [cls for cls in classes if {of.co_name, f"_{cls.__name__}{of.co_name}"} & vars(cls).keys()]
-    return [of.co_name, *(f"{cls.__qualname__}.{of.co_name}" for cls in homes)]
+    return [of.co_name, *(f"{cls.__qualname__}.{of.co_name}" for cls in classes if _may_define(cls, of))]
+
+
+def _may_define(cls: type, code: CodeType) -> bool:
+    """A decorator may hide the code, so only a plain method of the same name and other code rules that out."""
+    member = vars(cls).get(code.co_name, vars(cls).get(f"_{cls.__name__}{code.co_name}"))
+    if type(member) is FunctionType and member.__code__.co_name == code.co_name:
+        return member.__code__ is code
+    return member is not None
