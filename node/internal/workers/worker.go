@@ -151,7 +151,6 @@ func (w *worker) run(env map[string]string) {
 		p.MarkProxy()
 	}
 	inside, err := w.welcome(p, conn)
-	defer inside.Close()
 	if err != nil {
 		process.Kill()
 		<-process.Done()
@@ -165,6 +164,7 @@ func (w *worker) run(env map[string]string) {
 		w.failed(fmt.Sprintf("%v (%s)", err, process.Exit().Report()))
 		return
 	}
+	defer inside.Close()
 	p.Serve()
 	if s := w.script.Load(); s != nil {
 		s.finish()
@@ -289,7 +289,11 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) (*probe.Worker, error) {
 			w.pool.Loop.Step(&msg.WorkerStarted{Worker: w.id, Proc: id, PID: pid})
 		}
 	})
-	return inside, err
+	if err != nil {
+		inside.Close()
+		return nil, err
+	}
+	return inside, nil
 }
 
 // killAfter kills a process that has not ended by itself after a while.
