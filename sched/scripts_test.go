@@ -168,7 +168,7 @@ func (s *site) mayRunScript(id raygo.JobID) bool {
 		return false
 	}
 	since := s.c.OwnerlessSince(id)
-	return since.IsZero() || s.tw.now.Before(since.Add(s.c.Grace()))
+	return since.IsZero() || s.tw.now.Before(since.Add(msg.GiveUpAfter(s.c.Grace())))
 }
 
 // runScript lets time pass until the script's first copy must stop or up to a limit, and returns how long that took.

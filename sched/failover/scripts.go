@@ -12,7 +12,7 @@ import (
 // quorum of the log, and of two peers only its own. A job does not move to a draining or transient peer, whose script
 // depends on another owner.
 //
-// Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after a grace period
+// Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after msg.GiveUpAfter
 // without an owner that can commit, and an owner waits out the lease before it starts the next copy.
 
 // handOverPause is how long an owner keeps a job after a handover has failed, since each failure stalls the job.
@@ -82,17 +82,16 @@ func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
 	return time.Time{}
 }
 
-// timeWithFollowers is the part of electionTime for which a session without an owner has a follower in reach.
+// timeWithFollowers is the part of noticeSkew for which a session without an owner has a follower in reach.
 func (s *Session) timeWithFollowers() time.Duration {
-	whole := electionTime(s.f.step.Grace)
 	var longest time.Duration
 	for _, peer := range s.last.Followers {
 		if s.f.links[peer] != nil {
-			return whole
+			return noticeSkew
 		}
 		longest = max(longest, s.f.peers.Get(peer).Since.Sub(s.ownerless))
 	}
-	return min(longest, whole)
+	return min(longest, noticeSkew)
 }
 
 // scriptStopsBy says until when the job's script may be running at a peer without a link, or is zero if it cannot be.

@@ -3,10 +3,13 @@ package workers
 import (
 	"cmp"
 	"time"
+
+	"github.com/raygo/raygo/sched/msg"
 )
 
-// lease says how long a script may run. Its job's owner starts it elsewhere a sixth of the grace period
-// after the lease has run out: see msg.GiveUpAfter.
+// lease says how long a script may run. It lasts for as long as the others wait for a silent peer, because links need
+// time to return after an outage of almost the grace period. The job's owner waits longer still before it starts the
+// script elsewhere: see sched/failover/scripts.go.
 type lease struct {
 	// renewed is when renew was last called, or zero before the first call.
 	renewed time.Time
@@ -20,7 +23,7 @@ type lease struct {
 // leasePoll is how often a lease is renewed.
 func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
 
-// renew returns the lease's new end, which is one grace period after this peer fell silent or could do so. ownerless is
+// renew returns the lease's new end, which is msg.GiveUpAfter after this peer fell silent or could do so. ownerless is
 // since when the job's owner has been out of reach (Core.OwnerlessSince), or zero.
 func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 	slack := grace / 12
@@ -38,5 +41,5 @@ func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 			silent = since
 		}
 	}
-	return silent.Add(grace)
+	return silent.Add(msg.GiveUpAfter(grace))
 }

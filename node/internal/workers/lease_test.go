@@ -29,7 +29,7 @@ func runsFor(frozen, ownerless, back int) time.Duration {
 func TestALeaseOutlastsAShortSilence(t *testing.T) {
 	for name, got := range map[string]time.Duration{
 		"cut off": runsFor(0, 0, 59), "frozen": runsFor(59, 0, 0), "frozen, and links anew": runsFor(59, 60, 63),
-		"two silences": runsFor(50, 60, 115),
+		"two silences": runsFor(50, 60, 115), "cut off, and links anew through a relay": runsFor(0, 0, 69),
 	} {
 		if got != 0 {
 			t.Errorf("%s: it ran out after %s", name, got)
@@ -37,11 +37,13 @@ func TestALeaseOutlastsAShortSilence(t *testing.T) {
 	}
 }
 
-func TestALeaseRunsOutBeforeThePeerIsGivenUp(t *testing.T) {
+func TestALeaseRunsOutWhenThePeerIsGivenUp(t *testing.T) {
+	const untilAFreezeIsNoticed = 5 * time.Second
+	givenUp := msg.GiveUpAfter(time.Minute)
 	for name, got := range map[string]time.Duration{
 		"cut off": runsFor(0, 0, 300), "frozen": runsFor(200, 0, 0), "frozen, and then cut off": runsFor(50, 52, 300),
 	} {
-		if got < time.Minute || got >= msg.GiveUpAfter(time.Minute) {
+		if got < givenUp || got > givenUp+untilAFreezeIsNoticed {
 			t.Errorf("%s: it ran out after %s", name, got)
 		}
 	}

@@ -235,7 +235,7 @@ func (s *script) finish() {
 	<-s.process.Done()
 	exit := s.process.Exit()
 	if exit.Code < 0 && s.expired() {
-		s.say("the program was killed, since this machine was cut off from its job for the grace period")
+		s.say("the program was killed, since this machine was cut off from its job for longer than the grace period")
 		return
 	}
 	s.lastErrors = strings.Join(exit.StderrTail, "\n")
