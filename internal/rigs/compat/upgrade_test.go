@@ -122,10 +122,11 @@ func TestNamesHoldThroughARollingUpgrade(t *testing.T) {
 func TestAClusterOfTheReleasedUpIsTakenOverAndEnded(t *testing.T) {
 	needsRelease(t, withActors)
 	m := newMachine(t, release)
-	bill := m.path("$RAYGO_MACHINE.bill")
+	bill := m.path("$RAYGO_MACHINE.bill") // It has the process group that stands for the machine.
 	up := []string{
 		"up", "--min=1", "--listen=127.0.0.1:0", "--peer-flag=--listen=127.0.0.1:0", "--peer-flag=--num-cpus=1",
-		"--peer-flag=--http=off", "--add=touch " + bill + `; sh "$RAYGO_SCRIPT" &`, "--remove=rm -f " + bill,
+		"--peer-flag=--http=off", `--add=setsid sh "$RAYGO_SCRIPT" & echo $! >` + bill,
+		"--remove=test -e " + bill + " && kill -KILL -$(cat " + bill + "); rm -f " + bill,
 	}
 	bills := func() string {
 		found, _ := filepath.Glob(m.path("*.bill"))
