@@ -316,3 +316,31 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 		}
 	}
 }
+
+// The other task has claimed the slot by then. At a barrier it would wait for the retry, and never give the slot back.
+func TestARetryThatOnePeerCanRunKeepsItsSlot(t *testing.T) {
+	for at, where := range []string{"at the owner", "elsewhere"} {
+		for cause, fail := range map[string]func(*site, raygo.TaskID){
+			"a crash": func(s *site, id raygo.TaskID) {
+				s.step(&msg.WorkerGone{Worker: s.execs[id].Worker, Reason: "exit code 1"})
+			},
+			"a kill for memory": func(s *site, _ raygo.TaskID) { s.step(&msg.KillForMemory{Reason: "95 %"}) },
+		} {
+			tw := newCluster(t, 2, 1)
+			owner := tw.sites[0].start()
+			submitAt := func(s *site) raygo.TaskID {
+				o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+				return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
+			}
+			load := submitAt(tw.sites[at])
+			submitAt(tw.sites[1-at])
+			tw.run(time.Second)
+			owner.submit(owner.define("rank", &kind{run: time.Hour}, opts()))
+			tw.after(3*time.Second, func() { fail(tw.sites[at], load) })
+			tw.run(10 * time.Second)
+			if tw.runs[load] != 2 {
+				t.Errorf("after %s %s, the load has started %d times", cause, where, tw.runs[load])
+			}
+		}
+	}
+}
