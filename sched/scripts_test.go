@@ -128,7 +128,7 @@ func TestAScriptBehindARefusalStartsAgainOnlyAfterItsLease(t *testing.T) {
 			if warns := fmt.Sprint(tw.ownerOf(script.Job()).warns); !strings.Contains(warns, "may still run") {
 				t.Errorf("the job is told %s", warns)
 			}
-			tw.run(30 * time.Second)
+			tw.run(45 * time.Second)
 			if tw.runs[script] != 2 {
 				t.Fatalf("the script has started %d times after its lease", tw.runs[script])
 			}
@@ -192,9 +192,30 @@ func TestAScriptThatAloneHasLostItsOwnerStops(t *testing.T) {
 		tw, script := startScript(t, at)
 		tw.cut(tw.sites[0], tw.sites[at], time.Hour)
 		ran := tw.sites[at].runScript(script, 5*time.Minute)
-		tw.run(11 * time.Second)
+		tw.run(27 * time.Second)
 		if ran > 83*time.Second || tw.runs[script] != 2 {
 			t.Errorf("the script at p%d has run for %s, and started %d times", at, ran, tw.runs[script])
+		}
+	}
+}
+
+// resetOneEnd breaks a link for an hour. a notices that at once, and b only when it has heard nothing for 15 s.
+func (tw *cluster) resetOneEnd(a, b *site) {
+	a.step(&msg.PeerDown{Peer: b.id, Reason: "reset"})
+	tw.after(15*time.Second, func() { tw.cut(a, b, time.Hour) })
+}
+
+func TestAScriptWhosePeerNoticesItsLossLateDoesNotRunTwice(t *testing.T) {
+	for _, grace := range []time.Duration{10 * time.Second, time.Minute, 5 * time.Minute} {
+		tw, script := startScript(t, 1)
+		for _, s := range tw.sites {
+			s.step(&msg.GraceSet{Grace: grace})
+		}
+		tw.resetOneEnd(tw.sites[0], tw.sites[1])
+		tw.sites[1].runScript(script, 10*time.Minute)
+		tw.run(time.Minute)
+		if tw.runs[script] != 2 {
+			t.Errorf("with a grace period of %s, the script has started %d times", grace, tw.runs[script])
 		}
 	}
 }

@@ -65,9 +65,10 @@ func electionTime(grace time.Duration) time.Duration {
 	return msg.GiveUpAfter(grace) - grace + noticeSkew
 }
 
-// scriptWait is how long an owner waits for a script that it cannot reach.
+// scriptWait is how long an owner waits for a script that it cannot reach. The script's peer may have noticed the loss
+// later, and have had a follower in reach since.
 func scriptWait(grace time.Duration) time.Duration {
-	return msg.GiveUpAfter(grace) + electionTime(grace)
+	return msg.SlowestNotice + msg.GiveUpAfter(grace) + electionTime(grace)
 }
 
 // OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one. The time

@@ -19,8 +19,12 @@ const (
 	RelayedReturnWait = 15 * time.Second
 )
 
+// SlowestNotice is how much later one end of a link may notice its loss than the other. One end may be reset at once,
+// while the other waits for link.Config.Silence. What must not run twice has to allow for that.
+const SlowestNotice = 16 * time.Second
+
 // GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
-// period is for a returning peer to be dialled, and for a cut-off one to stop what must not run twice.
+// period is for a returning peer to be dialled.
 func GiveUpAfter(grace time.Duration) time.Duration {
 	grace = cmp.Or(grace, DefaultGrace)
 	return grace + grace/6
