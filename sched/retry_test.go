@@ -317,30 +317,36 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 	}
 }
 
-// The other task has claimed the slot by then. At a barrier it would wait for the retry, and never give the slot back.
-func TestARetryThatOnePeerCanRunKeepsItsSlot(t *testing.T) {
-	for at, where := range []string{"at the owner", "elsewhere"} {
-		for cause, fail := range map[string]func(*site, raygo.TaskID){
-			"a crash": func(s *site, id raygo.TaskID) {
-				s.step(&msg.WorkerGone{Worker: s.execs[id].Worker, Reason: "exit code 1"})
-			},
-			"a kill for memory": func(s *site, _ raygo.TaskID) { s.step(&msg.KillForMemory{Reason: "95 %"}) },
-		} {
-			tw := newCluster(t, 2, 1)
-			owner := tw.sites[0].start()
-			submitAt := func(s *site) raygo.TaskID {
-				o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
-				return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
+// Another task of the job waits for the slot. At a barrier it would wait for a crashed load, and never give the slot
+// back. But a load that raises an error may be waiting for what that task does, and would use up its retries.
+func TestOnlyACrashedTaskKeepsTheSlotOfItsOnlyPeer(t *testing.T) {
+	for cause, test := range map[string]struct {
+		event    func(*msg.Execute) msg.Event
+		wantRuns int
+	}{
+		"a crash": {func(e *msg.Execute) msg.Event { return &msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"} }, 2},
+		"a kill":  {func(*msg.Execute) msg.Event { return &msg.KillForMemory{Reason: "95 %"} }, 2},
+		"an error": {func(e *msg.Execute) msg.Event {
+			failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "there is no table yet"))}
+			return &msg.Result{
+				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry, Outcomes: []msg.Outcome{failure},
 			}
-			load := submitAt(tw.sites[at])
-			submitAt(tw.sites[1-at])
-			tw.run(time.Second)
-			owner.submit(owner.define("rank", &kind{run: time.Hour}, opts()))
-			tw.after(3*time.Second, func() { fail(tw.sites[at], load) })
-			tw.run(10 * time.Second)
-			if tw.runs[load] != 2 {
-				t.Errorf("after %s %s, the load has started %d times", cause, where, tw.runs[load])
-			}
+		}, 1},
+	} {
+		tw := newCluster(t, 2, 1)
+		owner, host := tw.sites[0].start(), tw.sites[1]
+		submitAt := func(s *site) raygo.TaskID {
+			o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+			return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
+		}
+		load := submitAt(host)
+		submitAt(owner)
+		tw.run(time.Second)
+		other := owner.submit(owner.define("anywhere", &kind{run: time.Hour}, opts())).Task()
+		tw.after(3*time.Second, func() { host.step(test.event(host.execs[load])) })
+		tw.run(10 * time.Second)
+		if tw.runs[load] != test.wantRuns || tw.runs[other] != 2-test.wantRuns {
+			t.Errorf("after %s, the load has started %d times, and the other task %d", cause, tw.runs[load], tw.runs[other])
 		}
 	}
 }

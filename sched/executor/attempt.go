@@ -71,8 +71,8 @@ type attempt struct {
 	cancelled bool
 	forced    bool
 
-	// mayRetry says that it has failed in a way that its owner may retry.
-	mayRetry bool
+	// crashed says that its worker has died while it ran, so that its owner may retry it.
+	crashed bool
 
 	// serves marks an actor's creation task whose constructor has returned. It was recorded as
 	// finished then.
@@ -297,7 +297,6 @@ func (x *Executor) result(e *msg.Result) {
 		a.class.measure(ran)
 		a.noteFootprint()
 	}
-	a.mayRetry = e.Status == raygo.StatusRetry
 	w.detach(a)
 	switch {
 	case e.Status == raygo.StatusNotStarted:
@@ -385,7 +384,7 @@ func (a *attempt) release() {
 		cl.x.noteStay(msg.When(a.ticket.Since))
 	}
 	a.noteSeries()
-	cl.freeSlot(&a.slot, a.mayRetry)
+	cl.freeSlot(&a.slot, a.crashed)
 	a.unpin()
 	a.held = false
 	cl.job.running--

@@ -133,7 +133,7 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 		return false
 	case claimant.exceedsMemory(false) || claimant.pilesUp(c.next):
 		return false
-	case cl.entry.Outranks(&claimant.entry) || c.leavesToRanking(cl, next):
+	case cl.entry.Outranks(&claimant.entry) || c.leavesToRanking(cl):
 		return false
 	}
 	return older
@@ -141,7 +141,7 @@ func (c *claim) binds(cl *Class, next msg.NextTask, older bool) bool {
 
 // leavesToRanking reports whether a class may pass the claim because its job is owed the slot. That holds
 // if the slot would do for the claimant too, so that nothing has to be collected, or if the claimant's user is ahead.
-func (c *claim) leavesToRanking(cl *Class, next msg.NextTask) bool {
+func (c *claim) leavesToRanking(cl *Class) bool {
 	needs, takes := &c.class.demand, &cl.demand
 	needsMore := needs.gpu > takes.gpu ||
 		slices.ContainsFunc(needs.amounts, func(a amount) bool { return a.q > takes.of(a.index) })
@@ -153,9 +153,8 @@ func (c *claim) leavesToRanking(cl *Class, next msg.NextTask) bool {
 		return true
 	}
 	hasWaitedLong := cl.x.step.Now.Sub(c.since) >= unfairAfter+backfillFactor*c.longest
-	// Within a job, the slot is owed to the class that fewer peers can run. A retry may have just left it.
-	isOwedInJob := cl.entry.HasFewerPlaces(&c.class.entry) || next.IsRetry && cl.job == c.class.job
-	return !hasWaitedLong && (cl.job.share.GoesBefore(&c.class.job.share) || isOwedInJob)
+	// Within a job, the slot is owed to the class that fewer peers can run.
+	return !hasWaitedLong && (cl.job.share.GoesBefore(&c.class.job.share) || cl.entry.HasFewerPlaces(&c.class.entry))
 }
 
 // backfills reports whether the claim will still be waiting when a task of cl has ended. It will if

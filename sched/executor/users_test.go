@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 func (r *rig) classOf(user string, cpus raygo.Quantity) *Class {
@@ -34,7 +33,7 @@ func TestWhoMayPassTheClaimOfAUserWhoIsAhead(t *testing.T) {
 			claimant.call.Runs = true
 			c := &claim{class: claimant, since: r.step.Now}
 			test.change(c)
-			r.expect("it may pass", c.leavesToRanking(other, msg.NextTask{}), test.mayPass)
+			r.expect("it may pass", c.leavesToRanking(other), test.mayPass)
 		})
 	}
 }

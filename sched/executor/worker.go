@@ -310,7 +310,7 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	w.queue, w.state = nil, stopping
 	for i, a := range queue {
 		hasBegun := i == 0 && !a.held
-		a.mayRetry = hasBegun && !a.over && !a.cancelled
+		a.crashed = hasBegun && !a.over && !a.cancelled
 		a.release()
 		switch {
 		case !hasBegun:

@@ -44,8 +44,6 @@ type NextTask struct {
 	Reads bool
 	// Unawaited says that it is a generator with default limits, and that nobody has asked for an item yet.
 	Unawaited bool
-	// IsRetry says that an attempt of it has failed. Only the executor on its owner's machine is told.
-	IsRetry bool
 }
 
 // Backlog is the ready tasks of a class, as an owner shows them to the executor on its own machine.

@@ -34,7 +34,7 @@ func describe(t *ready.Ticket) msg.NextTask {
 	if t == nil {
 		return msg.NextTask{}
 	}
-	return msg.NextTask{Depth: t.Depth, Reads: t.Reads, Unawaited: t.Unawaited, IsRetry: t.Failures != nil}
+	return msg.NextTask{Depth: t.Depth, Reads: t.Reads, Unawaited: t.Unawaited}
 }
 
 // classOf is the class of a task that was picked in a turn of cl.
