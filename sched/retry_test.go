@@ -321,16 +321,16 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 // back. But a load that raises an error may be waiting for what that task does, and would use up its retries.
 func TestOnlyACrashedTaskKeepsTheSlotOfItsOnlyPeer(t *testing.T) {
 	for cause, test := range map[string]struct {
-		event    func(*msg.Execute) msg.Event
+		fail     func(*site, *msg.Execute)
 		wantRuns int
 	}{
-		"a crash": {func(e *msg.Execute) msg.Event { return &msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"} }, 2},
-		"a kill":  {func(*msg.Execute) msg.Event { return &msg.KillForMemory{Reason: "95 %"} }, 2},
-		"an error": {func(e *msg.Execute) msg.Event {
+		"a crash": {func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"}) }, 2},
+		"a kill":  {func(s *site, _ *msg.Execute) { s.step(&msg.KillForMemory{Reason: "95 %"}) }, 2},
+		"an error": {func(s *site, e *msg.Execute) {
 			failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "there is no table yet"))}
-			return &msg.Result{
+			s.over(&msg.Result{
 				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry, Outcomes: []msg.Outcome{failure},
-			}
+			})
 		}, 1},
 	} {
 		tw := newCluster(t, 2, 1)
@@ -343,7 +343,7 @@ func TestOnlyACrashedTaskKeepsTheSlotOfItsOnlyPeer(t *testing.T) {
 		submitAt(owner)
 		tw.run(time.Second)
 		other := owner.submit(owner.define("anywhere", &kind{run: time.Hour}, opts())).Task()
-		tw.after(3*time.Second, func() { host.step(test.event(host.execs[load])) })
+		tw.after(3*time.Second, func() { test.fail(host, host.execs[load]) })
 		tw.run(10 * time.Second)
 		if tw.runs[load] != test.wantRuns || tw.runs[other] != 2-test.wantRuns {
 			t.Errorf("after %s, the load has started %d times, and the other task %d", cause, tw.runs[load], tw.runs[other])
