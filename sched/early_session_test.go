@@ -223,20 +223,6 @@ func TestALeaseEndsBesideAnOwnerWithoutAQuorum(t *testing.T) {
 	}
 }
 
-func TestALeaseEndsBeforeAPeerThatNoticesItsLossLateIsGivenUp(t *testing.T) {
-	k := newTalkOf(t, (*site).startDetached)
-	outsider := k.add("outsider", 1, nil, onNeed)
-	k.actorAt(outsider)
-	k.resetOneEnd(k.owner, outsider)
-	for _, want := range []bool{true, false} {
-		k.after(msg.GiveUpAfter(0)/2, func() {})
-		k.run(msg.GiveUpAfter(0) / 2)
-		if hasLease := outsider.c.detached.HasLease(k.owner.job); hasLease != want {
-			t.Errorf("its actors take direct calls: %t, want %t", hasLease, want)
-		}
-	}
-}
-
 // The job gets another owner and ends there. The peer may still have its link to the old owner, which knows of neither.
 func TestAPeerThatWasCutOffLearnsOfTheEndOfItsJobFromAFollower(t *testing.T) {
 	for _, reachesOldOwner := range []bool{false, true} {

@@ -9,10 +9,10 @@ import (
 )
 
 // Direct calls of an actor pass no owner, so nothing fences an incarnation whose peer was given up. They therefore run
-// under a lease. It lasts for leaseTime from the moment at which the peer last had an owner that can commit,
+// under a lease. It lasts for the grace period from the moment at which the peer last had an owner that can commit,
 // and so ends before any owner starts the next incarnation.
 //
-// An owner that is not replaceable is itself waited for longer, and then its followers need time to elect another.
+// An owner that is not replaceable is itself waited for that long, and then its followers need time to elect another.
 // The lease covers that time while all of them say that they have lost the owner too, which then can commit nothing.
 
 // A follower's word counts for vouchedFor, which is below msg.ReturnWait. It is asked for again after askAfter.
@@ -21,23 +21,18 @@ const (
 	askAfter   = time.Second
 )
 
-// leaseTime allows for an owner that has begun to wait for this peer before this peer noticed anything.
-func leaseTime(grace time.Duration) time.Duration {
-	return min(grace, max(msg.GiveUpAfter(grace)-msg.SlowestNotice, 0))
-}
-
 // HasLease reports whether this peer may make and serve direct calls of a job.
 func (f *Jobs) HasLease(id raygo.JobID) bool {
 	s := f.sessions[id]
 	if s == nil {
 		c := f.copies[id]
-		return c == nil || c.roster == nil || !c.Stalled() || f.step.Now.Sub(c.stalledSince) < leaseTime(f.step.Grace)
+		return c == nil || c.roster == nil || !c.Stalled() || f.step.Now.Sub(c.stalledSince) < f.step.Grace
 	}
 	if s.noCommitSince.IsZero() {
 		return true
 	}
-	waited, grace := f.step.Now.Sub(s.noCommitSince), f.step.Grace
-	return waited < leaseTime(grace) || (waited < grace+electionTime(grace) && s.isOwnerLostToAll())
+	over := f.step.Now.Sub(s.noCommitSince) - f.step.Grace
+	return over < 0 || (over < electionTime(f.step.Grace) && s.isOwnerLostToAll())
 }
 
 // noteConfirmation keeps Session.noCommitSince up to date.
@@ -52,7 +47,7 @@ func (s *Session) noteConfirmation() {
 	}
 	s.noCommitSince, s.vouched = step.Now, map[string]time.Time{}
 	if s.f.core.HasActors(s.job) && !s.HasNoLog() {
-		s.askFollowersIn(max(leaseTime(step.Grace)-vouchedFor, 0))
+		s.askFollowersIn(max(step.Grace-vouchedFor, 0))
 	}
 }
 

@@ -20,11 +20,11 @@ const (
 )
 
 // SlowestNotice is how much later one end of a link may notice its loss than the other. One end may be reset at once,
-// while the other waits for link.Config.Silence. What must not run twice has to allow for that.
+// while the other waits for link.Config.Silence. The lease of a submitted program allows for that.
 const SlowestNotice = 16 * time.Second
 
 // GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
-// period is for a returning peer to be dialled.
+// period is for a returning peer to be dialled, and for a cut-off one to stop its direct calls.
 func GiveUpAfter(grace time.Duration) time.Duration {
 	grace = cmp.Or(grace, DefaultGrace)
 	return grace + grace/6

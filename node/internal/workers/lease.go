@@ -16,8 +16,8 @@ type lease struct {
 	// froze is when the other peers may have begun to miss this one, because it was frozen and its core noticed
 	// nothing. It is zero if there was no freeze, or the job had an owner in reach after it.
 	froze time.Time
-	// woke is when the last freeze ended.
-	woke time.Time
+	// woke is when the last freeze ended, and lastFroze is the value that froze had then.
+	woke, lastFroze time.Time
 }
 
 // leasePoll is how often a lease is renewed.
@@ -28,12 +28,16 @@ func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Se
 func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 	slack := grace / 12
 	if !l.renewed.IsZero() && now.Sub(l.renewed) > slack {
-		l.froze, l.woke = cmp.Or(l.froze, l.renewed.Add(slack)), now
+		l.froze = cmp.Or(l.froze, l.renewed.Add(slack))
+		l.woke, l.lastFroze = now, l.froze
 	}
 	l.renewed = now
-	// A peer that wakes up takes a moment to find its links broken.
-	if ownerless.IsZero() && now.Sub(l.woke) >= slack*3/4 {
+	// A peer that wakes up takes a moment to find its links reset, and longer if they are only silent.
+	switch awake := now.Sub(l.woke); {
+	case ownerless.IsZero() && awake >= slack*3/4:
 		l.froze = time.Time{}
+	case !ownerless.IsZero() && awake <= msg.SlowestNotice+leasePoll(grace):
+		l.froze = l.lastFroze
 	}
 	silent := now.Add(slack) // if this peer freezes now, the others need a while to notice
 	for _, since := range []time.Time{l.froze, ownerless} {

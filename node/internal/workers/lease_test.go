@@ -29,7 +29,7 @@ func runsFor(frozen, ownerless, back int) time.Duration {
 func TestALeaseOutlastsAShortSilence(t *testing.T) {
 	for name, got := range map[string]time.Duration{
 		"cut off": runsFor(0, 0, 59), "frozen": runsFor(59, 0, 0), "frozen, and links anew": runsFor(59, 60, 63),
-		"two silences": runsFor(50, 60, 115), "cut off, and links anew through a relay": runsFor(0, 0, 69),
+		"two silences": runsFor(50, 68, 123), "cut off, and links anew through a relay": runsFor(0, 0, 69),
 	} {
 		if got != 0 {
 			t.Errorf("%s: it ran out after %s", name, got)
@@ -42,9 +42,16 @@ func TestALeaseRunsOutWhenThePeerIsGivenUp(t *testing.T) {
 	givenUp := msg.GiveUpAfter(time.Minute)
 	for name, got := range map[string]time.Duration{
 		"cut off": runsFor(0, 0, 300), "frozen": runsFor(200, 0, 0), "frozen, and then cut off": runsFor(50, 52, 300),
+		"frozen, and slow to notice that it is cut off": runsFor(50, 65, 300),
 	} {
 		if got < givenUp || got > givenUp+untilAFreezeIsNoticed {
 			t.Errorf("%s: it ran out after %s", name, got)
 		}
+	}
+}
+
+func TestALeaseThatWasOverdueRunsOutAsSoonAsAWokenPeerNoticesItsLoss(t *testing.T) {
+	if got := runsFor(68, 83, 300); got == 0 || got > 84*time.Second {
+		t.Errorf("it ran out after %s", got)
 	}
 }
