@@ -43,6 +43,9 @@ var (
 	excuseActorRestarts = admit("an actor restarts without its state", "reference/failures.md",
 		"With `max_restarts`, it restarts without its state.")
 
+	excuseCheckpointLost = admit("a checkpoint is lost with both of its peers", "learn/checkpoints.md",
+		"It is lost if both are lost before another copy is made.")
+
 	excuseTaskFails = admit("a task without retries fails with its peer", "reference/failures.md",
 		"Its actors restart elsewhere or die, and its remaining tasks fail.")
 

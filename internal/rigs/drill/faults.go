@@ -89,8 +89,9 @@ func (r *run) strike(f fault, role string) {
 		return
 	}
 	r.victims = r.chooseVictims(role)
+	began := time.Now()
 	f.do(r)
-	r.blows = append(r.blows, blow{f.harm, r.victims})
+	r.blows = append(r.blows, blow{f.harm, r.victims, began})
 }
 
 // chooseVictims returns the machines that suffer the fault. Except for "at-all", that is one

@@ -1,6 +1,9 @@
 package drill
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // What the faults of a run may have cost. These are the conditions under which the excuses of excuses.go apply.
 
@@ -8,6 +11,7 @@ import "slices"
 type blow struct {
 	harm    harm
 	victims []string
+	began   time.Time
 }
 
 // struck returns the victims of faults with one of these harms, once for each fault.
@@ -31,6 +35,16 @@ func (r *run) lostMajority() bool { return 2*len(without(r.servers, r.losses()))
 // lostVoters reports whether some log may have lost its majority. Two of its three copies can be anywhere.
 func (r *run) lostVoters() bool {
 	return (r.lostMajority() && !r.onlyDrained()) || (len(r.blows) > 1 && len(r.losses()) > 1)
+}
+
+// lostTwoAtOnce reports whether two faults have each cost one machine, the second before the first could be noticed.
+func (r *run) lostTwoAtOnce() bool {
+	const noticedAfter = 5 * time.Second
+	lost := r.losses()
+	if len(r.blows) != 2 || len(lost) != 2 || lost[0] == lost[1] {
+		return false
+	}
+	return r.blows[1].began.Sub(r.blows[0].began) < noticedAfter
 }
 
 // lostQuorumOfScript reports whether both followers of a submitted job may have been lost. Its script's machine cannot

@@ -99,6 +99,8 @@ func (r *run) mayFail(u use, n note) bool {
 		return r.excused(excuseForeignCallFails, r.lostWayTo(u))
 	case n.is(raygo.ErrNotKnownYet):
 		return r.excused(excuseDirectoryUndecided, u.majority && r.mayBeUndecided())
+	case strings.Contains(n.Err, "restore the actor from its checkpoint: object lost"):
+		return r.excused(excuseCheckpointLost, r.lostTwoAtOnce())
 	case strings.Contains(n.Err, errSick.Error()):
 		return r.excused(excuseOnlySickHost, r.lostHealthyPeers())
 	}
