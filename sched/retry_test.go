@@ -317,36 +317,33 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 	}
 }
 
-// Another task of the job waits for the slot. At a barrier it would wait for a crashed load, and never give the slot
-// back. But a load that raises an error may be waiting for what that task does, and would use up its retries.
-func TestOnlyACrashedTaskKeepsTheSlotOfItsOnlyPeer(t *testing.T) {
-	for cause, test := range map[string]struct {
-		fail     func(*site, *msg.Execute)
-		wantRuns int
-	}{
-		"a crash": {func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"}) }, 2},
-		"a kill":  {func(s *site, _ *msg.Execute) { s.step(&msg.KillForMemory{Reason: "95 %"}) }, 2},
-		"an error": {func(s *site, e *msg.Execute) {
+// A task that fails may be waiting for what another task of its job does, and would use up its retries.
+func TestAFailedTaskLeavesTheSlotOfItsOnlyPeerToOneThatWaits(t *testing.T) {
+	for cause, fail := range map[string]func(*site, *msg.Execute){
+		"a crash": func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"}) },
+		"an error": func(s *site, e *msg.Execute) {
 			failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "there is no table yet"))}
 			s.over(&msg.Result{
 				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry, Outcomes: []msg.Outcome{failure},
 			})
-		}, 1},
+		},
 	} {
-		tw := newCluster(t, 2, 1)
-		owner, host := tw.sites[0].start(), tw.sites[1]
-		submitAt := func(s *site) raygo.TaskID {
-			o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
-			return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
-		}
-		load := submitAt(host)
-		submitAt(owner)
-		tw.run(time.Second)
-		other := owner.submit(owner.define("anywhere", &kind{run: time.Hour}, opts())).Task()
-		tw.after(3*time.Second, func() { test.fail(host, host.execs[load]) })
-		tw.run(10 * time.Second)
-		if tw.runs[load] != test.wantRuns || tw.runs[other] != 2-test.wantRuns {
-			t.Errorf("after %s, the load has started %d times, and the other task %d", cause, tw.runs[load], tw.runs[other])
+		for at, where := range []string{"at the owner", "elsewhere"} {
+			tw := newCluster(t, 2, 1)
+			owner, host := tw.sites[0].start(), tw.sites[at]
+			submitAt := func(s *site) raygo.TaskID {
+				o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+				return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
+			}
+			query := submitAt(host)
+			submitAt(tw.sites[1-at])
+			tw.run(time.Second)
+			other := owner.submit(owner.define("anywhere", &kind{run: time.Hour}, opts())).Task()
+			tw.after(3*time.Second, func() { fail(host, host.execs[query]) })
+			tw.run(10 * time.Second)
+			if tw.runs[other] != 1 {
+				t.Errorf("after %s %s, the other task has started %d times", cause, where, tw.runs[other])
+			}
 		}
 	}
 }

@@ -71,9 +71,6 @@ type attempt struct {
 	cancelled bool
 	forced    bool
 
-	// crashed says that its worker has died while it ran, so that its owner may retry it.
-	crashed bool
-
 	// serves marks an actor's creation task whose constructor has returned. It was recorded as
 	// finished then.
 	serves bool
@@ -384,7 +381,7 @@ func (a *attempt) release() {
 		cl.x.noteStay(msg.When(a.ticket.Since))
 	}
 	a.noteSeries()
-	cl.freeSlot(&a.slot, a.crashed)
+	cl.freeSlot(&a.slot)
 	a.unpin()
 	a.held = false
 	cl.job.running--

@@ -157,8 +157,8 @@ func (cl *Class) takeSlot() reservation {
 }
 
 // mayLease reports whether a slot that falls free stays with its owner. If anybody else wants it,
-// the ranking decides, unless all those are other users who are ahead. crashed says that its task's worker has died.
-func (cl *Class) mayLease(crashed bool) bool {
+// the ranking decides, unless all those are other users who are ahead.
+func (cl *Class) mayLease() bool {
 	x := cl.x
 	if cl.job.local || cl.isPrivate() {
 		return false
@@ -166,19 +166,13 @@ func (cl *Class) mayLease(crashed bool) bool {
 	if cl.job.ended || cl.queue.Len() > 0 || x.phase() != msg.Serving || cl.opts.MaxCalls > 0 {
 		return false
 	}
-	// A retry that few peers can run goes before the job's other tasks, but its owner has not called for it yet.
-	// Those tasks may wait for it, as at a barrier, and would never give the slot back. A task that raises an error
-	// keeps nothing, since it may be the one that waits for them.
-	if crashed && cl.call.Excluded > 0 {
-		return true
-	}
 	return cl.isOwedSlot() || x.ranking.Rival(&cl.entry, cl.demand.uses) == rank.NoRival
 }
 
 // freeSlot makes a lease of a slot whose task ended, or releases it.
-func (cl *Class) freeSlot(slot *reservation, crashed bool) {
+func (cl *Class) freeSlot(slot *reservation) {
 	x := cl.x
-	if !slot.held() || slot.lent || slot.ledger.closed() || !cl.mayLease(crashed) {
+	if !slot.held() || slot.lent || slot.ledger.closed() || !cl.mayLease() {
 		slot.release()
 		return
 	}

@@ -310,7 +310,6 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	w.queue, w.state = nil, stopping
 	for i, a := range queue {
 		hasBegun := i == 0 && !a.held
-		a.crashed = hasBegun && !a.over && !a.cancelled
 		a.release()
 		switch {
 		case !hasBegun:
