@@ -306,6 +306,16 @@ func (m *Mesh) Peers() []Status {
 	return list
 }
 
+// HasHeard reports whether something has arrived from a peer after a time, or its link rests.
+func (m *Mesh) HasHeard(p string, after time.Time) bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if l := m.live[p]; l != nil {
+		return l.heard.Load() > after.UnixNano()
+	}
+	return m.rests[p] != nil
+}
+
 // RoundTrips returns the shortest round trip of each link that has a connection; 0 if none was measured yet.
 func (m *Mesh) RoundTrips() map[string]time.Duration {
 	m.mu.RLock()

@@ -76,3 +76,19 @@ func TestARestingLinkToADeadPeerEndsWhenItIsUsed(t *testing.T) {
 	}
 	until(t, "the link is down", func() bool { return !a.isUp(b.name) })
 }
+
+func TestOnlyALinkThatRestsCountsAsHeardWithoutAFrame(t *testing.T) {
+	k, later := keys(t, 2), time.Now().Add(time.Hour)
+	a, b := newNode(t, k[0], 0, nil), newNode(t, k[1], 0, nil)
+	if a.mesh.HasHeard(b.name, time.Unix(0, 0)) {
+		t.Error("a peer without a link counts as heard")
+	}
+	connect(t, a, b)
+	sent := time.Now()
+	sayTo(t, b, a, "hello")
+	if !a.mesh.HasHeard(b.name, sent) || a.mesh.HasHeard(b.name, later) {
+		t.Error("a frame does not count for the time at which it came")
+	}
+	a, b, _ = restingPair(t)
+	until(t, "a resting link counts as heard", func() bool { return a.mesh.HasHeard(b.name, later) })
+}

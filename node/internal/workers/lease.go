@@ -16,8 +16,10 @@ type lease struct {
 	// froze is when the other peers may have begun to miss this one, because it was frozen and its core noticed
 	// nothing. It is zero if there was no freeze, or the job had an owner in reach after it.
 	froze time.Time
-	// woke is when the last freeze ended, and lastFroze is the value that froze had then.
-	woke, lastFroze time.Time
+	// woke is when the last freeze ended.
+	woke time.Time
+	// hasHeardAll reports whether each peer that the core takes for linked has been heard after a time.
+	hasHeardAll func(after time.Time) bool
 }
 
 // leasePoll is how often a lease is renewed.
@@ -28,16 +30,13 @@ func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Se
 func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 	slack := grace / 12
 	if !l.renewed.IsZero() && now.Sub(l.renewed) > slack {
-		l.froze = cmp.Or(l.froze, l.renewed.Add(slack))
-		l.woke, l.lastFroze = now, l.froze
+		l.froze, l.woke = cmp.Or(l.froze, l.renewed.Add(slack)), now
 	}
 	l.renewed = now
-	// A peer that wakes up takes a moment to find its links reset, and longer if they are only silent.
-	switch awake := now.Sub(l.woke); {
-	case ownerless.IsZero() && awake >= slack*3/4:
+	// The core of a woken peer counts on links that may have ended long ago. What arrives at once on those is old too.
+	fresh := l.woke.Add(leasePoll(grace))
+	if !l.froze.IsZero() && ownerless.IsZero() && now.After(fresh) && l.hasHeardAll(fresh) {
 		l.froze = time.Time{}
-	case !ownerless.IsZero() && awake <= msg.SlowestNotice+leasePoll(grace):
-		l.froze = l.lastFroze
 	}
 	silent := now.Add(slack) // if this peer freezes now, the others need a while to notice
 	for _, since := range []time.Time{l.froze, ownerless} {

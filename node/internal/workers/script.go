@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -91,13 +92,18 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 // renewLease keeps renewing the script's lease until the process ends, and kills the process if the lease
 // has run out.
 func (s *script) renewLease() {
-	var l lease
+	var linked []msg.PeerUp
+	l := lease{hasHeardAll: func(after time.Time) bool {
+		isSilent := func(p msg.PeerUp) bool { return !s.pool.Jobs.Mesh.Links.HasHeard(p.Peer, after) }
+		return !slices.ContainsFunc(linked, isSilent)
+	}}
 	for {
 		s.pool.Loop.Lock()
 		core := s.pool.Loop.Core()
 		grace := cmp.Or(core.Grace(), msg.DefaultGrace)
 		ownerless := core.OwnerlessSince(s.job.ID)
-		alone := s.job.Owner() == "" && ownerless.IsZero() && len(s.pool.Jobs.Remotes.Peers()) == 0
+		linked = s.pool.Jobs.Remotes.Peers()
+		alone := s.job.Owner() == "" && ownerless.IsZero() && len(linked) == 0
 		s.pool.Loop.Unlock()
 		deadline := l.renew(time.Now(), ownerless, grace)
 		if alone && len(s.pool.Jobs.Mesh.Absent()) == 0 {
