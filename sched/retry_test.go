@@ -320,11 +320,12 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 // A task that fails may be waiting for what another task of its job does, and would use up its retries.
 func TestAFailedTaskLeavesTheSlotOfItsOnlyPeerToOneThatWaits(t *testing.T) {
 	for cause, fail := range map[string]func(*site, *msg.Execute){
-		"a crash": func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 1"}) },
+		"a crash": func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit 1"}) },
 		"an error": func(s *site, e *msg.Execute) {
 			failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "there is no table yet"))}
 			s.over(&msg.Result{
-				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry, Outcomes: []msg.Outcome{failure},
+				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry,
+				Outcomes: []msg.Outcome{failure},
 			})
 		},
 	} {

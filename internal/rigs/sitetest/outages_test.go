@@ -40,7 +40,8 @@ func (s *site) submitCountOn(at, actorAt string) {
 	s.T.Helper()
 	countOnRuns.Store(0)
 	script := &ipc.Script{Restarts: 1, Selector: fmt.Sprintf("%s in (%s)", msg.PeerLabel, s.id(at))}
-	ctx, session, err := raygo.Init(context.Background(), s.asScript(at, script), raygo.Detached(), raygo.LogToDriver(false))
+	ctx, session, err := raygo.Init(context.Background(),
+		s.asScript(at, script), raygo.Detached(), raygo.LogToDriver(false))
 	s.check(err)
 	program := countOn.Options(raygo.Name(ipc.ScriptName), raygo.NumCPUs(0), raygo.MaxRetries(1),
 		raygo.Env(map[string]string{ipc.ScriptVariable: "1"}))
