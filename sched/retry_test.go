@@ -135,7 +135,7 @@ func TestMemoryBudget(t *testing.T) {
 		waits = append(waits, s.now.Sub(begin))
 		s.one(&msg.KillForMemory{Reason: "95 %"})
 	}
-	if waits[1] != 0 || waits[2] < 200*time.Millisecond || waits[4] < 2*waits[2] {
+	if waits[1] < 100*time.Millisecond || waits[4] < 4*waits[1] {
 		t.Fatalf("waits %v", waits)
 	}
 	for s.running[a] == nil {
@@ -165,7 +165,6 @@ func TestMemoryVictim(t *testing.T) {
 	s.tick(time.Second)
 	s.ok(newer, "v")
 	s.expect("victim", kill(), old)
-	s.expect("its first retry, which did not wait", kill(), old)
 	s.expect("victim", kill(), newest)
 	s.failed(newest.Object(0), raygo.CodeOutOfMemory)
 	s.expect("nobody", kill(), raygo.TaskID{})

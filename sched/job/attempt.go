@@ -246,7 +246,7 @@ func (t *Task) died(e *End) {
 		t.Fetches++
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
 	case f.Code == raygo.CodeOutOfMemory && (o.MaxRetries < 0 || o.MaxRetries > 0 && t.Kills < MaxKills):
-		t.retry(msg.Fail(f), &t.Kills, t.killBackoff(), killBackoffMax)
+		t.retry(msg.Fail(f), &t.Kills, killBackoff, killBackoffMax)
 	case crashed && f.Code.Retriable() && within(t.Crashes, o.MaxRetries):
 		t.retry(msg.Fail(f), &t.Crashes, o.RetryBase, o.RetryMax)
 	case f.Code == raygo.CodeTaskTimeout && o.RetryExceptions && within(t.Errors, o.MaxRetries):
@@ -258,15 +258,6 @@ func (t *Task) died(e *End) {
 	default:
 		t.fail(f)
 	}
-}
-
-// killBackoff is the base of the backoff after a kill for memory. The first retry does not wait, as after a crash.
-// Younger tasks would take its slot meanwhile, and at a barrier they never give it back.
-func (t *Task) killBackoff() time.Duration {
-	if t.Kills == 0 {
-		return 0
-	}
-	return killBackoff
 }
 
 // retry records an attempt that failed with v, adds one to the counter used, and has the task placed

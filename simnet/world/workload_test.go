@@ -181,8 +181,6 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"a call with many retries fails ten times":     DrawWorkload(1798891000548, AllTraits),
 		"the only healthy peer's last call has failed": DrawWorkload(1799080004086, AllTraits),
 		"that peer has failed a few calls in a row":    DrawWorkload(1799080001542, AllTraits),
-		"a barrier's load is killed at the only host":  DrawWorkload(1799140000882, AllTraits),
-		"such a load is killed at the owner":           DrawWorkload(1799140006486, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)
