@@ -2,6 +2,7 @@ package workers
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/raygo/raygo/sched/msg"
@@ -18,16 +19,17 @@ type lease struct {
 	froze time.Time
 	// woke is when the last freeze ended.
 	woke time.Time
-	// hasHeardAll reports whether each peer that the core takes for linked has been heard after a time.
-	hasHeardAll func(after time.Time) bool
+	// hasHeard reports whether something has arrived from a peer after a time.
+	hasHeard func(peer string, after time.Time) bool
 }
 
 // leasePoll is how often a lease is renewed.
 func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
 
 // renew returns the lease's new end, which is msg.GiveUpAfter after this peer fell silent or could do so. ownerless is
-// since when the job's owner has been out of reach (Core.OwnerlessSince), or zero.
-func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
+// since when the job's owner has been out of reach (Core.OwnerlessSince), or zero. A freeze is over once any of the
+// witnesses has been heard.
+func (l *lease) renew(now, ownerless time.Time, witnesses []string, grace time.Duration) time.Time {
 	slack := grace / 12
 	if !l.renewed.IsZero() && now.Sub(l.renewed) > slack {
 		l.froze, l.woke = cmp.Or(l.froze, l.renewed.Add(slack)), now
@@ -35,7 +37,9 @@ func (l *lease) renew(now, ownerless time.Time, grace time.Duration) time.Time {
 	l.renewed = now
 	// The core of a woken peer counts on links that may have ended long ago. What arrives at once on those is old too.
 	fresh := l.woke.Add(leasePoll(grace))
-	if !l.froze.IsZero() && ownerless.IsZero() && now.After(fresh) && l.hasHeardAll(fresh) {
+	isHeard := func(peer string) bool { return l.hasHeard(peer, fresh) }
+	mayBeOver := !l.froze.IsZero() && ownerless.IsZero() && now.After(fresh)
+	if mayBeOver && (len(witnesses) == 0 || slices.ContainsFunc(witnesses, isHeard)) {
 		l.froze = time.Time{}
 	}
 	silent := now.Add(slack) // if this peer freezes now, the others need a while to notice

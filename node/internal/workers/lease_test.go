@@ -12,8 +12,9 @@ import (
 func runsFor(frozen, cut, noticed, back int) time.Duration {
 	at := func(second int) time.Time { return time.Unix(int64(1000+second), 0) }
 	var heard time.Time
-	l := lease{hasHeardAll: func(after time.Time) bool { return heard.After(after) }}
-	end := l.renew(at(0), time.Time{}, time.Minute)
+	witnesses := []string{"always silent", "follower"}
+	l := lease{hasHeard: func(peer string, after time.Time) bool { return peer == "follower" && heard.After(after) }}
+	end := l.renew(at(0), time.Time{}, witnesses, time.Minute)
 	for now := frozen; now < 300; now++ {
 		if !at(now).Before(end) {
 			return end.Sub(at(0))
@@ -25,7 +26,7 @@ func runsFor(frozen, cut, noticed, back int) time.Duration {
 		if now == frozen || now < cut || now >= back { // What has arrived during a freeze is read at its end.
 			heard = at(now)
 		}
-		end = l.renew(at(now), since, time.Minute)
+		end = l.renew(at(now), since, witnesses, time.Minute)
 	}
 	return 0
 }

@@ -92,20 +92,16 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 // renewLease keeps renewing the script's lease until the process ends, and kills the process if the lease
 // has run out.
 func (s *script) renewLease() {
-	var linked []msg.PeerUp
-	l := lease{hasHeardAll: func(after time.Time) bool {
-		isSilent := func(p msg.PeerUp) bool { return !s.pool.Jobs.Mesh.Links.HasHeard(p.Peer, after) }
-		return !slices.ContainsFunc(linked, isSilent)
-	}}
+	l := lease{hasHeard: func(peer string, after time.Time) bool { return s.pool.Jobs.Mesh.Links.HasHeard(peer, after) }}
 	for {
 		s.pool.Loop.Lock()
 		core := s.pool.Loop.Core()
 		grace := cmp.Or(core.Grace(), msg.DefaultGrace)
 		ownerless := core.OwnerlessSince(s.job.ID)
-		linked = s.pool.Jobs.Remotes.Peers()
-		alone := s.job.Owner() == "" && ownerless.IsZero() && len(linked) == 0
+		witnesses := s.witnesses()
+		alone := s.job.Owner() == "" && ownerless.IsZero() && len(s.pool.Jobs.Remotes.Peers()) == 0
 		s.pool.Loop.Unlock()
-		deadline := l.renew(time.Now(), ownerless, grace)
+		deadline := l.renew(time.Now(), ownerless, witnesses, grace)
 		if alone && len(s.pool.Jobs.Mesh.Absent()) == 0 {
 			deadline = time.Now().Add(endless)
 		}
@@ -124,6 +120,19 @@ func (s *script) renewLease() {
 		case <-time.After(min(leasePoll(grace), time.Until(deadline))):
 		}
 	}
+}
+
+// witnesses lists the linked peers that must all lose this one before the script can start elsewhere: the job's owner,
+// or its followers if this peer is the owner. The loop is held.
+func (s *script) witnesses() []string {
+	var peers []string
+	switch owner, followed := s.job.Owner(), s.job.Followed; {
+	case owner != "":
+		peers = []string{owner}
+	case followed != nil && len(followed.Followers) > 1: // One follower alone elects nobody.
+		peers = slices.Clone(followed.Followers)
+	}
+	return slices.DeleteFunc(peers, func(peer string) bool { return s.pool.Jobs.Remotes.Get(peer) == nil })
 }
 
 // askForJob asks for the script's job, if another peer owns that. It waits until the worker can no longer refuse the
