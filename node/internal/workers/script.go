@@ -92,7 +92,9 @@ func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
 // renewLease keeps renewing the script's lease until the process ends, and kills the process if the lease
 // has run out.
 func (s *script) renewLease() {
-	l := lease{hasHeard: func(peer string, after time.Time) bool { return s.pool.Jobs.Mesh.Links.HasHeard(peer, after) }}
+	l := lease{hasHeard: func(peer string, after time.Time) bool {
+		return s.pool.Jobs.Mesh.Links.HasHeard(peer, after)
+	}}
 	for {
 		s.pool.Loop.Lock()
 		core := s.pool.Loop.Core()
