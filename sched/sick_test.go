@@ -109,3 +109,26 @@ func TestALastAttemptWaitsForASilentPeerAfterATakeover(t *testing.T) {
 	tw.run(2 * time.Minute)
 	o.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
 }
+
+// Other inputs succeed everywhere meanwhile, so no failure speaks against a peer for long.
+func TestAnInputThatWorksAtOnePeerReachesIt(t *testing.T) {
+	const calls, rareEvery = 600, 20
+	tw := newCluster(t, 3, 3)
+	a, isRare := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		if isRare[e.Task] && s != tw.sites[2] {
+			s.endAfter(600*time.Millisecond, e, raygo.StatusRetry, func() {})
+			return
+		}
+		s.endAfter(100*time.Millisecond, e, raygo.StatusOK, func() {})
+	}}, opts())
+	var ids []raygo.ObjectID
+	for i := range calls {
+		tw.after(time.Duration(i)*20*time.Millisecond, func() {
+			ids = append(ids, a.submit(f))
+			isRare[ids[i].Task()] = i >= 60 && i%rareEvery == 0
+		})
+	}
+	tw.run(2 * time.Minute)
+	a.expectOutcomes(ids, calls, 0)
+}

@@ -75,6 +75,14 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 // a suspect peer, a far shorter run is a mishap too. Otherwise one at the only healthy peer would leave the task to a
 // broken one. last is the record of the peer at which it has failed.
 func (cl *Class) forgetMishaps(t *ready.Ticket, last *record) {
+	// Its input may work at one peer only, which it would miss by going back and forth between two others.
+	isPromising := func(p *peer) bool {
+		r := cl.timing.records[p]
+		return r != nil && r.run.length == 0 && cl.isRecent(r.succeededAt) && !hasFailedAt(t, p)
+	}
+	if cl.hasPeer(isPromising) {
+		return
+	}
 	t.Failures.Peers = slices.DeleteFunc(t.Failures.Peers, func(id string) bool {
 		p := cl.pl.peerOrSelf(id)
 		if p == nil {
