@@ -19,9 +19,9 @@ class Holder:
         return ",".join(raygo.get_runtime_context().get_accelerator_ids()[resource]), os.environ.get(variable)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def address():
-    """A peer with four GPUs and two Neuron cores."""
+    """A peer with four GPUs and two Neuron cores. No test shares it, since a job frees its devices after its end."""
     with pytest.MonkeyPatch.context() as patch, Cluster() as cluster:
         patch.delenv(CUDA, raising=False)
         cluster.add_node(num_gpus=4, resources={"neuron_cores": 2})
