@@ -132,3 +132,54 @@ func TestAnInputThatWorksAtOnePeerReachesIt(t *testing.T) {
 	tw.run(2 * time.Minute)
 	a.expectOutcomes(ids, calls, 0)
 }
+
+// Only a retry finds the peer that has a call's file, so it must not repeat a peer while an untried one is idle.
+func TestRetriesReachEveryIdlePeer(t *testing.T) {
+	for seed := range uint64(20) {
+		tw, dice := newCluster(t, 3, 2), rand.New(rand.NewPCG(seed, 1))
+		a := tw.sites[0].start()
+		var holder *site
+		f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+			status := raygo.StatusRetry
+			if s == holder {
+				status = raygo.StatusOK
+			}
+			s.endAfter(20*time.Millisecond, e, status, func() {})
+		}}, opts())
+		for i := range 30 {
+			holder = tw.sites[dice.IntN(3)]
+			if i%3 == 0 { // The first attempts run here, and a long run of failures would pause the peer.
+				holder = a
+			}
+			ids := a.calls(f, 1)
+			tw.run(5 * time.Second)
+			a.expectOutcomes(ids, 1, 0)
+		}
+	}
+}
+
+// The bad inputs make many failures in a row look likely, so the broken peer does not become suspect.
+func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	var broken *site
+	run := 200 * time.Millisecond
+	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		if isBad[e.Task] || s == broken {
+			s.endAfter(time.Millisecond, e, raygo.StatusRetry, func() {})
+			return
+		}
+		s.endAfter(run, e, raygo.StatusOK, func() {})
+	}}, opts())
+	ids := a.calls(f, 30)
+	for i, id := range ids {
+		isBad[id.Task()] = i%3 == 2
+	}
+	tw.run(time.Minute)
+	a.expectOutcomes(ids, 20, 10)
+
+	broken, run = tw.sites[1], 5*time.Second
+	ids = a.calls(f, 6)
+	tw.run(time.Minute)
+	a.expectOutcomes(ids, 6, 0)
+}

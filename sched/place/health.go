@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -62,13 +63,11 @@ func (f *function) recordAt(p *peer) *record {
 	return f.records[p]
 }
 
+// recordOf returns the function's record at a peer, or an empty one, for reading.
+func (f *function) recordOf(p *peer) *record { return cmp.Or(f.records[p], &record{}) }
+
 // failuresAt is the length of the function's run of failures at a peer.
-func (f *function) failuresAt(p *peer) int {
-	if r := f.records[p]; r != nil {
-		return r.run.length
-	}
-	return 0
-}
+func (f *function) failuresAt(p *peer) int { return f.recordOf(p).run.length }
 
 // exceeds reports whether the run is too long for a function that fails at this rate.
 func (run *failureRun) exceeds(rate float64) bool {
@@ -89,17 +88,16 @@ func (r *record) isSuspect() bool {
 	return r.run.exceeds((r.failures + assumedFailures) / (r.failures + r.successes + assumedAttempts))
 }
 
-// isBetterThan reports whether a peer gives more hope than a suspect one. It must have the shorter run, so that some
-// peer defers to no other. Bad inputs make a healthy peer suspect too, so a last attempt is slow to give up on it.
-// So is any retry if the other peer fails much sooner.
-// If a function fails everywhere, the runs differ as the peers' CPUs do, and only a far shorter one counts.
-func (r *record) isBetterThan(suspect *record, isLastTry bool) bool {
+// isBetterThan reports whether a peer gives more hope than another. It must have the shorter run, so that some peer
+// defers to no other. If a function keeps failing alike everywhere, the runs differ as the peers' CPUs do, and only a
+// far shorter one counts.
+func (r *record) isBetterThan(other *record) bool {
 	const shorter, farShorter = 2, 16
-	failsOtherwise := shorter*suspect.run.mean() < r.run.mean()
-	if !r.isSuspect() || (isLastTry || failsOtherwise) && !r.run.isHopeless() {
-		return shorter*r.run.length < suspect.run.length
+	failsAlike := r.run.mean() <= shorter*other.run.mean()
+	if r.run.isHopeless() && failsAlike {
+		return farShorter*r.run.length < other.run.length
 	}
-	return farShorter*r.run.length < suspect.run.length
+	return shorter*r.run.length < other.run.length
 }
 
 // rate is the share of attempts that fail. It is near one half while there are few, as in Laplace's rule.
@@ -128,7 +126,6 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer, ran time.Duration) {
 	run.length++
 	run.took += ran
 	cl.timing.records[p].failedAt = cl.pl.step.Now
-	cl.forgetMishaps(t, cl.timing.records[p])
 	if !run.isSick && run.witness != nil && run.exceeds(run.witness.rate()) {
 		run.isSick = true
 		cl.pl.step.Warn(cl.job, "%s fails at peer %s and succeeds at others, so that peer is paused for it",

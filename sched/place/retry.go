@@ -1,7 +1,6 @@
 package place
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -11,9 +10,11 @@ import (
 
 // A retry prefers a peer at which it has not failed. If none of those offers room, it returns to one at which it has.
 //
-// A broken machine fails at once, so it always has room, and would use up the retries of a whole batch. Retries
-// therefore shun a suspect peer (health.go), but only while the job is making progress at another. The suspect then
-// gets one of them at a time (idle.go), and no last attempt.
+// A broken machine fails at once, so it always has room, and would use up the retries of a whole batch. Two rules
+// prevent that, but only while the job is making progress at a peer with far fewer failures in a row:
+//
+//   - A last attempt does not go to a peer that has a run of failures.
+//   - Earlier retries return to a suspect peer (health.go) one at a time (idle.go).
 const (
 	// suspectIdle is how long a suspect peer stands idle before each such retry.
 	suspectIdle = 2 * time.Second
@@ -23,10 +24,10 @@ const (
 
 	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
 	// applies if another peer runs its function, and the second if another peer runs other tasks of its job.
-	// They hold for up to usualRetries, and grow in proportion for a function that asks for more.
+	// At a suspect peer, both grow by a third for each retry that a function has beyond usualRetries.
 	functionWaitMost = time.Hour
 	jobWaitMost      = 30 * time.Second
-	usualRetries     = 3
+	usualRetries     = 6
 
 	// recently is for how long a success, or a wait in vain, predicts the next.
 	recently = 30 * time.Second
@@ -71,40 +72,25 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 	return true
 }
 
-// forgetMishaps lets a task that has just failed return to the peers that have no run of failures. If it has failed at
-// a suspect peer, a far shorter run is a mishap too. Otherwise one at the only healthy peer would leave the task to a
-// broken one. last is the record of the peer at which it has failed.
-func (cl *Class) forgetMishaps(t *ready.Ticket, last *record) {
-	// Its input may work at one peer only, which it would miss by going back and forth between two others.
-	isPromising := func(p *peer) bool {
-		r := cl.timing.records[p]
-		return r != nil && r.run.length == 0 && cl.isRecent(r.succeededAt) && !hasFailedAt(t, p)
-	}
-	if cl.hasPeer(isPromising) {
-		return
-	}
-	t.Failures.Peers = slices.DeleteFunc(t.Failures.Peers, func(id string) bool {
-		p := cl.pl.peerOrSelf(id)
-		if p == nil {
-			return false
-		}
-		r := cl.timing.records[p]
-		return cl.timing.failuresAt(p) == 0 || last.isSuspect() && r.isBetterThan(last, false)
-	})
-}
-
 // enqueueRetry queues a task that has failed, and gives the other peers the time to bid for it.
 func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	pl := cl.pl
 	cl.retries.Push(t, false)
+	bidTime := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
+	var wait time.Duration
 	if cl.hasUntriedPeer(t) {
-		wait := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
-		t.Failures.ReturnsAt = pl.step.Now.Add(wait)
+		wait = bidTime
 		pl.wake(wait)
 		if cl.isLastTry(t) {
 			cl.askUntriedPeers(t)
 		}
 	}
+	t.Failures.ReturnsAt = pl.step.Now.Add(wait)
+	if len(t.Failures.Peers) > 1 {
+		wait += bidTime
+		pl.wake(wait)
+	}
+	t.Failures.ReturnsAnywhereAt = pl.step.Now.Add(wait)
 }
 
 // askUntriedPeers has the peers at which a task has not failed answer, even if they have no room. Its failures may come
@@ -166,26 +152,37 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining) || cl.hasPeer(mayBeSilent)
 }
 
-// awaitsBetterPeer reports whether p is suspect, and a retry can expect a slot at a better peer. A peer that
+// looksBroken reports whether the failures at a peer are a reason for a retry to wait for another.
+func (cl *Class) looksBroken(t *ready.Ticket, p *peer) bool {
+	switch {
+	case t.Failures == nil || cl.timing.failuresAt(p) < shortestRun:
+		return false
+	case cl.isLastTry(t):
+		return true
+	}
+	// Each task may try each peer once, since its input may work only there.
+	return hasFailedAt(t, p) && cl.timing.records[p].isSuspect() && !cl.hasRetriesToSpare(t)
+}
+
+// awaitsBetterPeer reports whether p looks broken, and a retry can expect a slot at a better peer. A peer that
 // actors or other jobs fill may never have one. While calls succeed elsewhere, the retries are first in line there.
 func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
-	f, now := cl.timing, cl.pl.step.Now
-	suspect := f.records[p]
-	if t.Failures == nil || suspect == nil || !suspect.isSuspect() || cl.hasRetriesToSpare(t) {
+	if !cl.looksBroken(t, p) {
 		return false
 	}
+	failing, now := cl.timing.records[p], cl.pl.step.Now
 	waited := now.Sub(t.Failures.FirstAt)
 	return cl.hasPeer(func(q *peer) bool {
-		r := cmp.Or(f.records[q], &record{})
+		r := cl.timing.recordOf(q)
 		switch {
-		case !r.isBetterThan(suspect, cl.isLastTry(t)):
+		case !r.isBetterThan(failing):
 			return false
 		case cl.isRecent(r.succeededAt):
 			return true
 		case cl.isCalledAt(q):
-			return cl.mayWait(min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
+			return cl.mayWait(failing, min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
 		}
-		return cl.plan.running[q.id] > 0 && cl.mayWait(waited, jobWaitMost) && !cl.isRecent(suspect.returnedAt)
+		return cl.plan.running[q.id] > 0 && cl.mayWait(failing, waited, jobWaitMost) && !cl.isRecent(failing.returnedAt)
 	})
 }
 
@@ -198,15 +195,18 @@ func (cl *Class) isCalledAt(p *peer) bool {
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
 	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		r := cmp.Or(cl.timing.records[p], &record{})
-		return !hasFailedAt(t, p) && cl.isCalledAt(p) && !r.run.isHopeless()
+		return !hasFailedAt(t, p) && cl.isCalledAt(p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }
 
-// mayWait reports whether a wait is within a bound, which it scales to the class's retries.
-func (cl *Class) mayWait(waited, most time.Duration) bool {
-	retries := cl.opts.MaxRetries
-	return retries < 0 || waited/time.Duration(max(retries, usualRetries)) < most/usualRetries
+// mayWait reports whether a wait is within a bound. That grows with the class's retries if the failing peer is suspect.
+func (cl *Class) mayWait(failing *record, waited, most time.Duration) bool {
+	const parts = 3
+	if !failing.isSuspect() {
+		return waited < most
+	}
+	further := max(cl.opts.MaxRetries-usualRetries, 0)
+	return cl.opts.MaxRetries < 0 || waited/time.Duration(parts+further) < most/parts
 }
 
 // failuresBar reports whether failures at a peer keep a task away from it, even if the peer is idle.
@@ -230,10 +230,22 @@ func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 	})
 }
 
+// mayReturnTo reports whether the better choices have had their time, so that a task may return to a peer at which it
+// has failed. The untried peers come first, and then the tried ones with far fewer failures in a row.
+func (cl *Class) mayReturnTo(t *ready.Ticket, p *peer) bool {
+	now := cl.pl.step.Now
+	awaitsUntried := now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && cl.expectsUntriedPeer(t)
+	if awaitsUntried && cl.hasUntriedPeer(t) {
+		return false
+	}
+	here := cl.timing.recordOf(p)
+	isBetter := func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.recordOf(q).isBetterThan(here) }
+	return !now.Before(t.Failures.ReturnsAnywhereAt) || !cl.hasPeer(isBetter)
+}
+
 // mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	awaitsOthers := cl.pl.step.Now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && cl.expectsUntriedPeer(t)
-	isChoice := !hasFailedAt(t, p) || !awaitsOthers || !cl.hasUntriedPeer(t)
+	isChoice := !hasFailedAt(t, p) || cl.mayReturnTo(t, p)
 	return isChoice && !cl.staysWithInputs(t, p) && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
 }
 

@@ -180,8 +180,12 @@ func TestALastAttemptAwaitsTheCallsAtAPeerThatBadInputsHaveMadeSuspect(t *testin
 		t.Error("it does not wait for the call that runs")
 	}
 	r.cl.noteFailure(&ready.Ticket{Task: &task{}}, healthy, hopelessAfter)
+	if !r.cl.failuresBar(retry, broken) {
+		t.Error("it does not wait, although only one peer fails at once")
+	}
+	r.cl.noteFailure(&ready.Ticket{Task: &task{}}, broken, 3*hopelessAfter)
 	if r.cl.failuresBar(retry, broken) {
-		t.Error("it still waits, although the function has long failed there too")
+		t.Error("it still waits, although the function has long failed alike at both")
 	}
 }
 
@@ -237,7 +241,7 @@ func TestALastAttemptPrefersThePeerAtWhichBadInputsFailSlowly(t *testing.T) {
 func TestSlowFailuresDoNotExcuseALongRun(t *testing.T) {
 	healthy := &record{run: failureRun{length: 3}}
 	broken := &record{run: failureRun{length: 20, took: time.Minute}}
-	if !healthy.isBetterThan(broken, true) || broken.isBetterThan(healthy, true) {
+	if !healthy.isBetterThan(broken) || broken.isBetterThan(healthy) {
 		t.Error("the peer that times out counts as no worse")
 	}
 }
@@ -260,11 +264,31 @@ func TestAnEarlyRetryWaitsForAPeerWithAFewFailures(t *testing.T) {
 	r.failAt(broken, 28)
 	r.failAt(r.pl.peers["b"], 4)
 	r.cl.Inherit(&ready.Ticket{}, "b")
-	if !r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
-		t.Error("a retry waits, although both peers fail alike")
-	}
-	r.cl.noteFailure(&ready.Ticket{Task: &task{}}, r.pl.peers["b"], time.Second)
 	if r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
 		t.Error("the broken peer may use up the retries that the task needs at the other")
+	}
+}
+
+func TestOnlyManyRetriesLengthenTheWaitForOtherTasksOfTheJob(t *testing.T) {
+	for _, c := range []struct {
+		retries    int
+		oftenFails bool
+		want       time.Duration
+	}{{6, false, jobWaitMost}, {12, false, 3 * jobWaitMost}, {12, true, jobWaitMost}} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.define(raygo.Options{MaxRetries: c.retries})
+		a := r.pl.peers["a"]
+		if c.oftenFails {
+			r.cl.noteSuccess(r.failAt(a, 20), a)
+		}
+		r.cl.plan.running.add("b", 1)
+		retry := r.failAt(a, c.retries)
+		var waited time.Duration
+		for ; waited < time.Hour && r.cl.failuresBar(retry, a); waited += time.Second {
+			r.pass(time.Second)
+		}
+		if waited != c.want {
+			t.Errorf("%+v: it waits for %s", c, waited)
+		}
 	}
 }

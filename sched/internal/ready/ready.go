@@ -55,8 +55,9 @@ type Failures struct {
 	// FirstAt is the time of the first failure.
 	FirstAt time.Time
 
-	// ReturnsAt is the time until which the task waits for the bids of other peers.
-	ReturnsAt time.Time
+	// Until ReturnsAt the task waits for the bids of other peers, and until ReturnsAnywhereAt for those of the best
+	// among Peers.
+	ReturnsAt, ReturnsAnywhereAt time.Time
 }
 
 // Queued reports whether the task waits in a queue.
