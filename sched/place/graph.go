@@ -56,9 +56,6 @@ type plan struct {
 	// running counts the tasks that executors have, without actors and the program itself.
 	running countByPeer
 
-	// returnedAt is the latest record.returnedAt of all functions and peers.
-	returnedAt time.Time
-
 	// These are moving averages over all functions, and the guess for one that has not run yet.
 	typicalRun  time.Duration
 	typicalSize uint64

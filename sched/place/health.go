@@ -121,6 +121,9 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer, ran time.Duration) {
 	if !isRemembered {
 		return
 	}
+	if t.Failures.Count > 0 {
+		t.Failures.Waited += max(cl.age(t)-ran, 0)
+	}
 	t.Failures.Count++
 	run := &cl.timing.recordAt(p).run
 	run.length++

@@ -37,19 +37,23 @@ const (
 	searchRetries = 16
 )
 
-// noteRetry is called when a peer gets a task that has failed before. A last attempt that returns has waited in vain.
-// The next ones do not repeat its wait, or a program that makes a few calls at a time would pay that for each.
+// noteRetry is called when a peer gets a task that has failed before. A last attempt that returns after its wait has
+// waited in vain. The next ones do not repeat that, or a program that makes a few calls at a time would pay it for each.
 func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 	r, now := cl.timing.records[p], cl.pl.step.Now
-	if r == nil || !cl.isLastTry(t) || !hasFailedAt(t, p) {
+	if r == nil || !cl.isLastTry(t) || !hasFailedAt(t, p) || !cl.hasUntriedPeer(t) {
 		return
 	}
-	cl.plan.returnedAt = now
-	// A short wait in vain says nothing about a long one.
-	if now.Sub(t.Failures.FirstAt) >= jobWaitMost || cl.isRecent(r.returnedAt) {
+	if cl.age(t) >= idleMost {
+		cl.timing.returnedAt = now
+	}
+	if cl.retryWait(t) >= jobWaitMost {
 		r.returnedAt = now
 	}
 }
+
+// retryWait is for how long a task has been ready since its first failure, without running.
+func (cl *Class) retryWait(t *ready.Ticket) time.Duration { return t.Failures.Waited + cl.age(t) }
 
 func (cl *Class) isRecent(t time.Time) bool { return cl.pl.step.Now.Sub(t) < recently }
 
@@ -171,7 +175,7 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 		return false
 	}
 	failing, now := cl.timing.records[p], cl.pl.step.Now
-	waited := now.Sub(t.Failures.FirstAt)
+	waited := cl.retryWait(t)
 	return cl.hasPeer(func(q *peer) bool {
 		r := cl.timing.recordOf(q)
 		switch {
@@ -194,8 +198,9 @@ func (cl *Class) isCalledAt(p *peer) bool {
 
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
-	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		return !hasFailedAt(t, p) && cl.isCalledAt(p) && !cl.timing.recordOf(p).run.isHopeless()
+	return !cl.isRecent(cl.timing.returnedAt) || cl.hasPeer(func(p *peer) bool {
+		mayHaveRoom := cl.isCalledAt(p) || cl.plan.running[p.id] > 0 && cl.age(t) < suspectIdle
+		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }
 

@@ -21,6 +21,12 @@ func (r *rig) failAt(p *peer, attempts int) *ready.Ticket {
 	return t
 }
 
+// returnAfter gives a peer a task that has failed there, after a wait.
+func (r *rig) returnAfter(wait time.Duration, t *ready.Ticket, p *peer) {
+	r.pass(wait)
+	r.cl.noteRetry(t, p)
+}
+
 func TestHowLongALastAttemptShunsASuspectPeer(t *testing.T) {
 	runsFunction := func(r *rig) { r.cl.Inherit(&ready.Ticket{}, "b") }
 	for name, c := range map[string]struct {
@@ -41,7 +47,10 @@ func TestHowLongALastAttemptShunsASuspectPeer(t *testing.T) {
 		var waited time.Duration
 		for ; waited < 2*time.Hour && r.cl.failuresBar(retry, a); waited += time.Second {
 			r.pass(time.Second)
-			retry.Since = r.step.Now.UnixNano() // A new attempt does not begin the wait anew.
+			if waited == 10*time.Second { // A new attempt does not begin the wait anew.
+				r.cl.noteFailure(retry, a, 0)
+				retry.Since = r.step.Now.UnixNano()
+			}
 		}
 		if waited != c.want {
 			t.Errorf("the other peer %s: it waits for %s, want %s", name, waited, c.want)
@@ -194,7 +203,7 @@ func TestAShortWaitInVainDoesNotCancelALongOne(t *testing.T) {
 	r.define(raygo.Options{MaxRetries: 1})
 	broken := r.pl.peers["a"]
 	r.cl.plan.running.add("b", 1)
-	r.cl.noteRetry(r.failAt(broken, 1), broken)
+	r.returnAfter(suspectIdle, r.failAt(broken, 1), broken)
 	if !r.cl.failuresBar(r.failAt(broken, 2), broken) {
 		t.Error("a last attempt goes to the suspect, although the job runs at another peer")
 	}
@@ -250,7 +259,7 @@ func TestALastAttemptAwaitsAnUntriedPeerThatIsBetweenTwoCalls(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	r.define(raygo.Options{MaxRetries: 3})
 	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
-	r.cl.noteRetry(r.failAt(broken, 3), broken)
+	r.returnAfter(suspectIdle, r.failAt(broken, 3), broken)
 	r.failAt(healthy, 8)
 	if r.cl.mayRetryAt(r.failAt(broken, 3), broken) {
 		t.Error("it returns at once, because an earlier one has waited in vain")
@@ -289,6 +298,53 @@ func TestOnlyManyRetriesLengthenTheWaitForOtherTasksOfTheJob(t *testing.T) {
 		}
 		if waited != c.want {
 			t.Errorf("%+v: it waits for %s", c, waited)
+		}
+	}
+}
+
+func TestRunsAndBackoffsDoNotUseUpTheWait(t *testing.T) {
+	r := newRig(t, 4, raygo.Strategy{})
+	r.define(raygo.Options{MaxRetries: 3})
+	broken := r.pl.peers["a"]
+	r.cl.plan.running.add("b", 1)
+	retry := &ready.Ticket{Task: &task{}, Since: r.step.Now.UnixNano()}
+	for range 3 {
+		r.pass(jobWaitMost)
+		r.cl.noteFailure(retry, broken, jobWaitMost)
+		r.pass(jobWaitMost)
+		retry.Since = r.step.Now.UnixNano()
+	}
+	if !r.cl.failuresBar(retry, broken) {
+		t.Error("the last attempt does not wait")
+	}
+}
+
+func TestWhenALastAttemptSkipsItsWaitForAnUntriedPeer(t *testing.T) {
+	inVain := func(r *rig, a *peer) { r.returnAfter(suspectIdle, r.failAt(a, 1), a) }
+	atOnce := func(r *rig, a *peer) { r.returnAfter(0, r.failAt(a, 1), a) }
+	for name, c := range map[string]struct {
+		before func(*rig, *peer)
+		skips  bool
+	}{
+		"another has waited in vain": {inVain, true},
+		"another has not waited":     {atOnce, false},
+		"the job runs tasks there": {func(r *rig, a *peer) {
+			inVain(r, a)
+			r.cl.plan.running.add("b", 1)
+		}, false},
+		"only skipped waits are recent": {func(r *rig, a *peer) {
+			inVain(r, a)
+			r.pass(recently / 2)
+			atOnce(r, a)
+			r.pass(recently / 2)
+		}, false},
+	} {
+		r := newRig(t, 4, raygo.Strategy{})
+		r.define(raygo.Options{MaxRetries: 1})
+		a := r.pl.peers["a"]
+		c.before(r, a)
+		if skips := r.cl.mayReturnTo(r.failAt(a, 1), a); skips != c.skips {
+			t.Errorf("%s: it skips the wait: %t", name, skips)
 		}
 	}
 }

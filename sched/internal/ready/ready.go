@@ -52,8 +52,9 @@ type Failures struct {
 	Count int
 	Peers []string
 
-	// FirstAt is the time of the first failure.
+	// FirstAt is the time of the first failure, and Waited how long the retries that have failed since were ready.
 	FirstAt time.Time
+	Waited  time.Duration
 
 	// Until ReturnsAt the task waits for the bids of other peers, and until ReturnsAnywhereAt for those of the best
 	// among Peers.
