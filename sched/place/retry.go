@@ -38,7 +38,7 @@ const (
 )
 
 // noteRetry is called when a peer gets a task that has failed before. A last attempt that returns after its wait has
-// waited in vain. The next ones do not repeat that, or a program that makes a few calls at a time would pay it for each.
+// waited in vain. The next ones skip that wait, or a program that makes a few calls at a time would pay it for each.
 func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 	r, now := cl.timing.records[p], cl.pl.step.Now
 	if r == nil || !cl.isLastTry(t) || !hasFailedAt(t, p) || !cl.hasUntriedPeer(t) {
