@@ -23,7 +23,7 @@ const (
 	// maxRates bounds the senders whose rates are kept for one receiver. At the bound all are learnt anew.
 	maxRates = 64
 	// conclusiveAfter is how long a single transfer must take to show that its link is slower than the others.
-	conclusiveAfter = 500 * time.Millisecond
+	conclusiveAfter = time.Second
 	// transferLost is the time, beyond several times its estimate, after which a transfer is forgotten.
 	transferLost = 30 * time.Second
 )
