@@ -31,7 +31,8 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
 		{"after two", 2, 3, 0, 500 * time.Millisecond},
 		{"as a last attempt", 1, 1, time.Second, 4 * time.Second},
-		{"one at a time, while the job runs elsewhere", 6, 10, 7 * time.Second, 13 * time.Second},
+		{"after five, with retries left", 5, 10, 0, time.Second},
+		{"one at a time, while the job runs elsewhere", 9, 10, 7 * time.Second, 13 * time.Second},
 		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 35 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -182,4 +183,24 @@ func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
 	ids = a.calls(f, 6)
 	tw.run(time.Minute)
 	a.expectOutcomes(ids, 6, 0)
+}
+
+// The driver's peer takes the calls that it has accepted even while it drains, if no other has room.
+func TestDrainingTheDriversBrokenPeerFailsNoRetry(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	a := tw.sites[0].start()
+	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
+	a.calls(a.define("busy", &kind{run: 15 * time.Second}, opts(there)), 2)
+	tw.run(time.Second)
+	ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		status := raygo.StatusOK
+		if s == a {
+			status = raygo.StatusRetry
+		}
+		s.endAfter(time.Millisecond, e, status, func() {})
+	}}, opts()), 30)
+	tw.run(5 * time.Second)
+	a.step(&msg.Drain{})
+	tw.run(time.Minute)
+	a.expectOutcomes(ids, 30, 0)
 }

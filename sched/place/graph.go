@@ -56,6 +56,9 @@ type plan struct {
 	// running counts the tasks that executors have, without actors and the program itself.
 	running countByPeer
 
+	// returnedAt is when a last attempt last went back to a peer, after a wait for an untried one.
+	returnedAt time.Time
+
 	// These are moving averages over all functions, and the guess for one that has not run yet.
 	typicalRun  time.Duration
 	typicalSize uint64

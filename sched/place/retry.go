@@ -18,6 +18,8 @@ import (
 const (
 	// suspectIdle is how long a suspect peer stands idle before each such retry.
 	suspectIdle = 2 * time.Second
+	// pacedRun is the number of failures in a row from which that holds. A single call may well need a few attempts.
+	pacedRun = 2 * shortestRun
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
 	// silent one counts as unreachable.
 	unansweredMost = 30 * time.Second
@@ -45,7 +47,7 @@ func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 		return
 	}
 	if cl.age(t) >= idleMost {
-		cl.timing.returnedAt = now
+		cl.plan.returnedAt = now
 	}
 	if cl.retryWait(t) >= jobWaitMost {
 		r.returnedAt = now
@@ -158,14 +160,15 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 
 // looksBroken reports whether the failures at a peer are a reason for a retry to wait for another.
 func (cl *Class) looksBroken(t *ready.Ticket, p *peer) bool {
-	switch {
-	case t.Failures == nil || cl.timing.failuresAt(p) < shortestRun:
+	if t.Failures == nil {
 		return false
-	case cl.isLastTry(t):
-		return true
+	}
+	r := cl.timing.recordOf(p)
+	if cl.isLastTry(t) {
+		return r.run.length >= shortestRun
 	}
 	// Each task may try each peer once, since its input may work only there.
-	return hasFailedAt(t, p) && cl.timing.records[p].isSuspect() && !cl.hasRetriesToSpare(t)
+	return hasFailedAt(t, p) && r.run.length >= pacedRun && r.isSuspect() && !cl.hasRetriesToSpare(t)
 }
 
 // awaitsBetterPeer reports whether p looks broken, and a retry can expect a slot at a better peer. A peer that
@@ -198,7 +201,7 @@ func (cl *Class) isCalledAt(p *peer) bool {
 
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
-	return !cl.isRecent(cl.timing.returnedAt) || cl.hasPeer(func(p *peer) bool {
+	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
 		mayHaveRoom := cl.isCalledAt(p) || cl.plan.running[p.id] > 0 && cl.age(t) < suspectIdle
 		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})

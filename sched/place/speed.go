@@ -33,9 +33,6 @@ type function struct {
 	// records is empty until an attempt has failed.
 	records map[*peer]*record
 
-	// returnedAt is when a last attempt last went back to a peer, after a wait for an untried one.
-	returnedAt time.Time
-
 	// mean and size are moving averages of the run time and of the stored bytes of a result.
 	mean time.Duration
 	size uint64
