@@ -185,22 +185,16 @@ func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
 	a.expectOutcomes(ids, 6, 0)
 }
 
-// The driver's peer takes the calls that it has accepted even while it drains, if no other has room.
-func TestDrainingTheDriversBrokenPeerFailsNoRetry(t *testing.T) {
+// A retry that waited for the other peer would outlast the drain's timeout.
+func TestBadInputsDoNotHoldUpADrain(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
-	a.calls(a.define("busy", &kind{run: 15 * time.Second}, opts(there)), 2)
+	a.calls(a.define("busy", &kind{run: time.Hour}, opts(there)), 2)
 	tw.run(time.Second)
-	ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
-		status := raygo.StatusOK
-		if s == a {
-			status = raygo.StatusRetry
-		}
-		s.endAfter(time.Millisecond, e, status, func() {})
-	}}, opts()), 30)
-	tw.run(5 * time.Second)
+	ids := a.calls(a.define("f", failingFirst(100), opts()), 3)
+	tw.run(time.Second)
 	a.step(&msg.Drain{})
-	tw.run(time.Minute)
-	a.expectOutcomes(ids, 30, 0)
+	tw.run(5 * time.Second)
+	a.expectOutcomes(ids, 0, 3)
 }

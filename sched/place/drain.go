@@ -46,9 +46,6 @@ func (cl *Class) placeExempt() bool {
 		return false
 	}
 	for _, p := range cl.drainingPeers() {
-		if cl.awaitsBetterPeer(t, p) { // It may drain because it is broken.
-			continue
-		}
 		if p == &cl.pl.self {
 			if cl.home.Room(describe(t)) && cl.give(t, &cl.here) {
 				return true
