@@ -198,3 +198,24 @@ func TestBadInputsDoNotHoldUpADrain(t *testing.T) {
 	tw.run(5 * time.Second)
 	a.expectOutcomes(ids, 0, 3)
 }
+
+// Other tasks keep the peer busy after a short outage, so it is never idle.
+func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
+	tw := newCluster(t, 2, 2)
+	a := tw.sites[0].start()
+	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
+	a.calls(a.define("long", &kind{run: time.Hour}, opts(there)), 2)
+	tw.run(time.Second)
+	outageEnds := tw.now.Add(time.Second)
+	ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		status := raygo.StatusOK
+		if tw.now.Before(outageEnds) {
+			status = raygo.StatusRetry
+		}
+		s.endAfter(time.Millisecond, e, status, func() {})
+	}}, opts()), 8)
+	tw.run(100 * time.Millisecond)
+	a.calls(a.define("short", &kind{run: 200 * time.Millisecond}, opts()), 400)
+	tw.run(6 * time.Second)
+	a.expectOutcomes(ids, 8, 0)
+}

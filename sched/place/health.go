@@ -49,6 +49,8 @@ type failureRun struct {
 	length int
 	// took is how long those attempts have run in all.
 	took time.Duration
+	// probedAt is when a task that had failed there last came back.
+	probedAt time.Time
 
 	// witness is the record of a peer at which one of the failed tasks has succeeded, or nil.
 	witness *record

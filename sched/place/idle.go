@@ -48,9 +48,6 @@ func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo b
 	if isPooled(t) && !nodeOf(t).reads && cl.wouldSpill(p) {
 		wait = max(wait, crowdedMost)
 	}
-	if cl.awaitsBetterPeer(t, p) {
-		wait = max(wait, suspectIdle)
-	}
 	return wait, !cl.failuresBar(t, p)
 }
 
@@ -115,10 +112,7 @@ func (cl *Class) oldestFor(p *peer, idle time.Duration) (oldest *ready.Ticket, i
 	for _, q := range cl.queues() {
 		t := q.Head()
 		for i := 0; t != nil && i < searchOldest && (oldest == nil || t.Since < oldest.Since); i++ {
-			wait, mayGo := cl.patience(t, p)
-			// Retries that take turns at another peer are all young, however long this one stands idle.
-			isEarlyRetry := t.Failures != nil && !cl.isLastTry(t)
-			if mayGo && wait <= idle && (isEarlyRetry || wait <= cl.age(t)) {
+			if wait, mayGo := cl.patience(t, p); mayGo && wait <= min(idle, cl.age(t)) {
 				oldest, itsPatience = t, wait
 			}
 			t = t.Behind()

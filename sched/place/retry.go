@@ -14,12 +14,14 @@ import (
 // prevent that, but only while the job is making progress at a peer with far fewer failures in a row:
 //
 //   - A last attempt does not go to a peer that has a run of failures.
-//   - Earlier retries return to a suspect peer (health.go) one at a time (idle.go).
+//   - Earlier retries return to a suspect peer (health.go) one at a time, as probes.
 const (
-	// suspectIdle is how long a suspect peer stands idle before each such retry.
-	suspectIdle = 2 * time.Second
+	// probeEvery is the pause between probes.
+	probeEvery = 2 * time.Second
 	// pacedRun is the number of failures in a row from which that holds. A single call may well need a few attempts.
 	pacedRun = 2 * shortestRun
+	// untriedMost is how long a last attempt waits for an untried peer that runs other tasks of its job.
+	untriedMost = 2 * time.Second
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
 	// silent one counts as unreachable.
 	unansweredMost = 30 * time.Second
@@ -39,13 +41,18 @@ const (
 	searchRetries = 16
 )
 
-// noteRetry is called when a peer gets a task that has failed before. A last attempt that returns after its wait has
-// waited in vain. The next ones skip that wait, or a program that makes a few calls at a time would pay it for each.
+// noteRetry is called when a peer gets a task that has failed before.
 func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 	r, now := cl.timing.records[p], cl.pl.step.Now
-	if r == nil || !cl.isLastTry(t) || !hasFailedAt(t, p) || !cl.hasUntriedPeer(t) {
+	if r == nil || !hasFailedAt(t, p) {
 		return
 	}
+	r.run.probedAt = now
+	if !cl.isLastTry(t) || !cl.hasUntriedPeer(t) {
+		return
+	}
+	// A last attempt that returns after its wait has waited in vain. The next ones skip that wait, or a program that
+	// makes a few calls at a time would pay it for each.
 	if cl.age(t) >= idleMost {
 		cl.plan.returnedAt = now
 	}
@@ -160,15 +167,13 @@ func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
 
 // looksBroken reports whether the failures at a peer are a reason for a retry to wait for another.
 func (cl *Class) looksBroken(t *ready.Ticket, p *peer) bool {
-	if t.Failures == nil {
-		return false
-	}
 	r := cl.timing.recordOf(p)
 	if cl.isLastTry(t) {
 		return r.run.length >= shortestRun
 	}
 	// Each task may try each peer once, since its input may work only there.
-	return hasFailedAt(t, p) && r.run.length >= pacedRun && r.isSuspect() && !cl.hasRetriesToSpare(t)
+	isPaced := hasFailedAt(t, p) && r.run.length >= pacedRun && r.isSuspect() && !cl.hasRetriesToSpare(t)
+	return isPaced && cl.pl.step.Now.Sub(r.run.probedAt) < probeEvery
 }
 
 // awaitsBetterPeer reports whether p looks broken, and a retry can expect a slot at a better peer. A peer that
@@ -202,7 +207,7 @@ func (cl *Class) isCalledAt(p *peer) bool {
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
 	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		mayHaveRoom := cl.isCalledAt(p) || cl.plan.running[p.id] > 0 && cl.age(t) < suspectIdle
+		mayHaveRoom := cl.isCalledAt(p) || cl.plan.running[p.id] > 0 && cl.age(t) < untriedMost
 		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }
@@ -219,11 +224,11 @@ func (cl *Class) mayWait(failing *record, waited, most time.Duration) bool {
 
 // failuresBar reports whether failures at a peer keep a task away from it, even if the peer is idle.
 func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
-	if t.Failures == nil || !cl.isLastTry(t) || cl.timing.failuresAt(p) == 0 {
+	if t.Failures == nil || cl.timing.failuresAt(p) == 0 {
 		return false
 	}
 	// A short outage must not fail the task. The grace period bounds that wait.
-	return cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
+	return cl.isLastTry(t) && cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
 }
 
 // staysWithInputs reports whether moving a retry's inputs to p would take long, while nothing but its own failure
@@ -254,7 +259,7 @@ func (cl *Class) mayReturnTo(t *ready.Ticket, p *peer) bool {
 // mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
 	isChoice := !hasFailedAt(t, p) || cl.mayReturnTo(t, p)
-	return isChoice && !cl.staysWithInputs(t, p) && !cl.awaitsBetterPeer(t, p) && !cl.failuresBar(t, p)
+	return isChoice && !cl.staysWithInputs(t, p) && !cl.failuresBar(t, p)
 }
 
 // retryFor is the first waiting retry that may go to a peer, or nil.

@@ -203,7 +203,7 @@ func TestAShortWaitInVainDoesNotCancelALongOne(t *testing.T) {
 	r.define(raygo.Options{MaxRetries: 1})
 	broken := r.pl.peers["a"]
 	r.cl.plan.running.add("b", 1)
-	r.returnAfter(suspectIdle, r.failAt(broken, 1), broken)
+	r.returnAfter(untriedMost, r.failAt(broken, 1), broken)
 	if !r.cl.failuresBar(r.failAt(broken, 2), broken) {
 		t.Error("a last attempt goes to the suspect, although the job runs at another peer")
 	}
@@ -259,7 +259,7 @@ func TestALastAttemptAwaitsAnUntriedPeerThatIsBetweenTwoCalls(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	r.define(raygo.Options{MaxRetries: 3})
 	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
-	r.returnAfter(suspectIdle, r.failAt(broken, 3), broken)
+	r.returnAfter(untriedMost, r.failAt(broken, 3), broken)
 	r.failAt(healthy, 8)
 	if r.cl.mayRetryAt(r.failAt(broken, 3), broken) {
 		t.Error("it returns at once, because an earlier one has waited in vain")
@@ -273,6 +273,7 @@ func TestAnEarlyRetryWaitsForAPeerWithAFewFailures(t *testing.T) {
 	r.failAt(broken, 28)
 	r.failAt(r.pl.peers["b"], 4)
 	r.cl.Inherit(&ready.Ticket{}, "b")
+	r.cl.noteRetry(r.failAt(broken, 1), broken)
 	if r.cl.mayRetryAt(r.failAt(broken, 1), broken) {
 		t.Error("the broken peer may use up the retries that the task needs at the other")
 	}
@@ -320,7 +321,7 @@ func TestRunsAndBackoffsDoNotUseUpTheWait(t *testing.T) {
 }
 
 func TestWhenALastAttemptSkipsItsWaitForAnUntriedPeer(t *testing.T) {
-	inVain := func(r *rig, a *peer) { r.returnAfter(suspectIdle, r.failAt(a, 1), a) }
+	inVain := func(r *rig, a *peer) { r.returnAfter(untriedMost, r.failAt(a, 1), a) }
 	atOnce := func(r *rig, a *peer) { r.returnAfter(0, r.failAt(a, 1), a) }
 	for name, c := range map[string]struct {
 		before func(*rig, *peer)
