@@ -31,8 +31,8 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
 		{"after two", 2, 3, 0, 500 * time.Millisecond},
 		{"as a last attempt", 1, 1, time.Second, 4 * time.Second},
-		{"after five, with retries left", 5, 10, 0, time.Second},
-		{"one at a time, while the job runs elsewhere", 9, 10, 7 * time.Second, 13 * time.Second},
+		{"as the first probe", 3, 10, 0, 500 * time.Millisecond},
+		{"one at a time, while the job runs elsewhere", 7, 10, 7 * time.Second, 10 * time.Second},
 		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 35 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -49,8 +49,10 @@ type failureRun struct {
 	length int
 	// took is how long those attempts have run in all.
 	took time.Duration
-	// probedAt is when a task that had failed there last came back.
-	probedAt time.Time
+
+	// probedAt is when a task last came back to the suspect peer, and probePause how long the next must wait.
+	probedAt   time.Time
+	probePause time.Duration
 
 	// witness is the record of a peer at which one of the failed tasks has succeeded, or nil.
 	witness *record

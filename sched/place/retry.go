@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -16,10 +17,8 @@ import (
 //   - A last attempt does not go to a peer that has a run of failures.
 //   - Earlier retries return to a suspect peer (health.go) one at a time, as probes.
 const (
-	// probeEvery is the pause between probes.
-	probeEvery = 2 * time.Second
-	// pacedRun is the number of failures in a row from which that holds. A single call may well need a few attempts.
-	pacedRun = 2 * shortestRun
+	// The pause between probes doubles from probeFirst to probeMost, which is within the bound of law 4.
+	probeFirst, probeMost = time.Second, 3 * time.Second
 	// untriedMost is how long a last attempt waits for an untried peer that runs other tasks of its job.
 	untriedMost = 2 * time.Second
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
@@ -47,7 +46,11 @@ func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
 	if r == nil || !hasFailedAt(t, p) {
 		return
 	}
-	r.run.probedAt = now
+	if r.isSuspect() {
+		r.run.probePause = backoff.Next(r.run.probePause, probeFirst, probeMost)
+		r.run.probedAt = now
+		cl.pl.wake(r.run.probePause)
+	}
 	if !cl.isLastTry(t) || !cl.hasUntriedPeer(t) {
 		return
 	}
@@ -172,8 +175,8 @@ func (cl *Class) looksBroken(t *ready.Ticket, p *peer) bool {
 		return r.run.length >= shortestRun
 	}
 	// Each task may try each peer once, since its input may work only there.
-	isPaced := hasFailedAt(t, p) && r.run.length >= pacedRun && r.isSuspect() && !cl.hasRetriesToSpare(t)
-	return isPaced && cl.pl.step.Now.Sub(r.run.probedAt) < probeEvery
+	isPaced := hasFailedAt(t, p) && r.isSuspect() && !cl.hasRetriesToSpare(t)
+	return isPaced && cl.pl.step.Now.Sub(r.run.probedAt) < r.run.probePause
 }
 
 // awaitsBetterPeer reports whether p looks broken, and a retry can expect a slot at a better peer. A peer that
