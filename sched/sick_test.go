@@ -219,3 +219,19 @@ func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
 	tw.run(6 * time.Second)
 	a.expectOutcomes(ids, 8, 0)
 }
+
+// The owner has not placed the task that fills the healthy peer, since an actor there has called it.
+func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
+	k := newTalk(t)
+	k.caller.submit(k.near.define("busy", &kind{run: 8 * time.Second}, opts()))
+	k.run(10 * time.Millisecond)
+	ids := k.owner.calls(k.owner.define("f", &kind{do: func(s *site, e *msg.Execute) {
+		status := raygo.StatusOK
+		if s == k.far {
+			status = raygo.StatusRetry
+		}
+		s.endAfter(time.Millisecond, e, status, func() {})
+	}}, opts()), 10)
+	k.run(20 * time.Second)
+	k.owner.expectOutcomes(ids, 10, 0)
+}

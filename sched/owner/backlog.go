@@ -44,6 +44,20 @@ func (b *backlog) add(counts *msg.Unfinished, sign int) {
 // PrivateCalls counts the job's unfinished private calls, and those of them that an executor has.
 func (o *Owner) PrivateCalls() (calls, given int) { return o.backlog.calls, o.backlog.given }
 
+// HasPrivateTasks reports whether a peer has unfinished private calls other than those of actors' methods. They run
+// on that peer itself.
+func (o *Owner) HasPrivateTasks(peer string) bool {
+	counts := o.backlog.byPeer[peer]
+	if counts == nil {
+		return false
+	}
+	tasks := int(counts.Calls)
+	for _, a := range counts.Actors {
+		tasks -= int(a.Calls)
+	}
+	return tasks > 0
+}
+
 // loseBacklog counts the private calls that have failed with a peer.
 func (o *Owner) loseBacklog(peer string) {
 	if lost := o.backlog.byPeer[peer]; lost != nil {

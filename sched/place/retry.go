@@ -197,8 +197,13 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 		case cl.isCalledAt(q):
 			return cl.mayWait(failing, min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
 		}
-		return cl.plan.running[q.id] > 0 && cl.mayWait(failing, waited, jobWaitMost) && !cl.isRecent(failing.returnedAt)
+		return cl.runsJob(q) && cl.mayWait(failing, waited, jobWaitMost) && !cl.isRecent(failing.returnedAt)
 	})
+}
+
+// runsJob reports whether a peer runs tasks of the class's job.
+func (cl *Class) runsJob(p *peer) bool {
+	return cl.plan.running[p.id] > 0 || cl.pl.HasPrivateTasks != nil && cl.pl.HasPrivateTasks(cl.job, p.id)
 }
 
 // isCalledAt reports whether a peer runs the function, or may be between a failed call and the next.
@@ -210,7 +215,7 @@ func (cl *Class) isCalledAt(p *peer) bool {
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
 	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		mayHaveRoom := cl.isCalledAt(p) || cl.plan.running[p.id] > 0 && cl.age(t) < untriedMost
+		mayHaveRoom := cl.isCalledAt(p) || cl.runsJob(p) && cl.age(t) < untriedMost
 		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }
