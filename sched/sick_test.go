@@ -223,7 +223,13 @@ func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
 // The owner has not placed the task that fills the healthy peer, since an actor there has called it.
 func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 	k := newTalk(t)
-	k.caller.submit(k.near.define("busy", &kind{run: 8 * time.Second}, opts()))
+	busy := k.near.define("busy", &kind{run: 8 * time.Second}, opts())
+	k.caller.submit(busy)
+	k.run(10 * time.Millisecond)
+	// Its wait is in vain, so later ones are cut short. The owner has not yet heard of the next private task then.
+	k.owner.submit(k.owner.define("flaky", failingFirst(1), opts(func(o *raygo.Options) { o.MaxRetries = 1 })))
+	k.run(10 * time.Second)
+	k.caller.submit(busy)
 	k.run(10 * time.Millisecond)
 	ids := k.owner.calls(k.owner.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		status := raygo.StatusOK
@@ -234,4 +240,18 @@ func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 	}}, opts()), 10)
 	k.run(20 * time.Second)
 	k.owner.expectOutcomes(ids, 10, 0)
+}
+
+// Otherwise a waiting last attempt could go to a broken peer just before the freed slot is offered.
+func TestAPeerCountsAsBusyWithPrivateTasksALittleLonger(t *testing.T) {
+	k := newTalk(t)
+	k.caller.submit(k.near.define("busy", &kind{run: 3 * time.Second}, opts()))
+	k.run(4500 * time.Millisecond)
+	if !k.owner.c.hasPrivateTasks(k.owner.job, k.near.id) {
+		t.Error("it does not count just after its task has ended")
+	}
+	k.run(3 * time.Second)
+	if k.owner.c.hasPrivateTasks(k.owner.job, k.near.id) {
+		t.Error("it still counts seconds later")
+	}
 }

@@ -53,8 +53,8 @@ type plan struct {
 	functions map[string]*function
 	limits    map[string]*callLimit
 
-	// running counts the tasks that executors have, without actors and the program itself.
-	running countByPeer
+	// running counts the tasks that executors have, without actors and the program itself. hosted includes those.
+	running, hosted countByPeer
 
 	// returnedAt is when a last attempt last went back to a peer, after a wait for an untried one.
 	returnedAt time.Time
@@ -75,7 +75,7 @@ func (cl *Class) joinPlan() {
 	if pn == nil {
 		pn = &plan{
 			pl: cl.pl, owner: cl.owner, pools: map[poolKey]*pool{}, functions: map[string]*function{},
-			running: countByPeer{},
+			running: countByPeer{}, hosted: countByPeer{},
 		}
 		pn.limits = map[string]*callLimit{}
 		cl.pl.plans[cl.job] = pn

@@ -74,6 +74,7 @@ func (cl *Class) setRunning(t *ready.Ticket, peer string) {
 
 func (cl *Class) countRunning(peer string, change int) {
 	cl.timing.running.add(peer, change)
+	cl.plan.hosted.add(peer, change)
 	if cl.opts.Actor == nil && !msg.IsScript(&cl.opts) {
 		cl.plan.running.add(peer, change)
 	}

@@ -19,7 +19,7 @@ import (
 const (
 	// The pause between probes doubles from probeFirst to probeMost, which is within the bound of law 4.
 	probeFirst, probeMost = time.Second, 3 * time.Second
-	// untriedMost is how long a last attempt waits for an untried peer that runs other tasks of its job.
+	// untriedMost is how long a last attempt waits for an untried peer that runs other parts of its job.
 	untriedMost = 2 * time.Second
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
 	// silent one counts as unreachable.
@@ -215,7 +215,8 @@ func (cl *Class) isCalledAt(p *peer) bool {
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
 	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		mayHaveRoom := cl.isCalledAt(p) || cl.runsJob(p) && cl.age(t) < untriedMost
+		// Any process of the job may have called private tasks there, of which the owner learns a second later.
+		mayHaveRoom := cl.isCalledAt(p) || cl.plan.hosted[p.id] > 0 && cl.age(t) < untriedMost
 		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }

@@ -329,9 +329,9 @@ func TestWhenALastAttemptSkipsItsWaitForAnUntriedPeer(t *testing.T) {
 	}{
 		"another has waited in vain": {inVain, true},
 		"another has not waited":     {atOnce, false},
-		"the job runs tasks there": {func(r *rig, a *peer) {
+		"the job has a process there": {func(r *rig, a *peer) {
 			inVain(r, a)
-			r.cl.plan.running.add("b", 1)
+			r.cl.plan.hosted.add("b", 1)
 		}, false},
 		"only skipped waits are recent": {func(r *rig, a *peer) {
 			inVain(r, a)
