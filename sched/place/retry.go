@@ -19,8 +19,8 @@ import (
 const (
 	// The pause between probes doubles from probeFirst to probeMost, which is within the bound of law 4.
 	probeFirst, probeMost = time.Second, 3 * time.Second
-	// untriedMost is how long a last attempt waits for an untried peer that runs other parts of its job.
-	untriedMost = 2 * time.Second
+	// hostedWait is how long a retry waits for a peer at which its job has any process.
+	hostedWait = 2 * time.Second
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
 	// silent one counts as unreachable.
 	unansweredMost = 30 * time.Second
@@ -192,7 +192,7 @@ func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
 		switch {
 		case !r.isBetterThan(failing):
 			return false
-		case cl.isRecent(r.succeededAt):
+		case cl.isRecent(r.succeededAt), cl.mayRunJob(q, waited):
 			return true
 		case cl.isCalledAt(q):
 			return cl.mayWait(failing, min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
@@ -206,6 +206,12 @@ func (cl *Class) runsJob(p *peer) bool {
 	return cl.plan.running[p.id] > 0 || cl.pl.HasPrivateTasks != nil && cl.pl.HasPrivateTasks(cl.job, p.id)
 }
 
+// mayRunJob reports whether a peer has a process of the job, and a task's wait for it has only begun. That process may
+// have called private tasks, of which the owner learns a second later.
+func (cl *Class) mayRunJob(p *peer, waited time.Duration) bool {
+	return cl.plan.hosted[p.id] > 0 && waited < hostedWait
+}
+
 // isCalledAt reports whether a peer runs the function, or may be between a failed call and the next.
 func (cl *Class) isCalledAt(p *peer) bool {
 	r := cl.timing.records[p]
@@ -215,8 +221,7 @@ func (cl *Class) isCalledAt(p *peer) bool {
 // expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
 func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
 	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		// Any process of the job may have called private tasks there, of which the owner learns a second later.
-		mayHaveRoom := cl.isCalledAt(p) || cl.plan.hosted[p.id] > 0 && cl.age(t) < untriedMost
+		mayHaveRoom := cl.isCalledAt(p) || cl.mayRunJob(p, cl.age(t))
 		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
 	})
 }

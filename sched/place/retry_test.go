@@ -34,6 +34,7 @@ func TestHowLongALastAttemptShunsASuspectPeer(t *testing.T) {
 		want      time.Duration
 	}{
 		"is full of other jobs":    {func(*rig) {}, 0},
+		"has an actor of the job":  {func(r *rig) { r.cl.plan.hosted.add("b", 1) }, hostedWait},
 		"runs the function":        {runsFunction, functionWaitMost},
 		"fails the function too":   {func(r *rig) { runsFunction(r); r.failAt(r.pl.peers["b"], 3) }, 0},
 		"runs another function":    {func(r *rig) { r.cl.plan.running.add("b", 1) }, jobWaitMost},
@@ -203,7 +204,7 @@ func TestAShortWaitInVainDoesNotCancelALongOne(t *testing.T) {
 	r.define(raygo.Options{MaxRetries: 1})
 	broken := r.pl.peers["a"]
 	r.cl.plan.running.add("b", 1)
-	r.returnAfter(untriedMost, r.failAt(broken, 1), broken)
+	r.returnAfter(hostedWait, r.failAt(broken, 1), broken)
 	if !r.cl.failuresBar(r.failAt(broken, 2), broken) {
 		t.Error("a last attempt goes to the suspect, although the job runs at another peer")
 	}
@@ -259,7 +260,7 @@ func TestALastAttemptAwaitsAnUntriedPeerThatIsBetweenTwoCalls(t *testing.T) {
 	r := newRig(t, 4, raygo.Strategy{})
 	r.define(raygo.Options{MaxRetries: 3})
 	broken, healthy := r.pl.peers["a"], r.pl.peers["b"]
-	r.returnAfter(untriedMost, r.failAt(broken, 3), broken)
+	r.returnAfter(hostedWait, r.failAt(broken, 3), broken)
 	r.failAt(healthy, 8)
 	if r.cl.mayRetryAt(r.failAt(broken, 3), broken) {
 		t.Error("it returns at once, because an earlier one has waited in vain")
@@ -321,7 +322,7 @@ func TestRunsAndBackoffsDoNotUseUpTheWait(t *testing.T) {
 }
 
 func TestWhenALastAttemptSkipsItsWaitForAnUntriedPeer(t *testing.T) {
-	inVain := func(r *rig, a *peer) { r.returnAfter(untriedMost, r.failAt(a, 1), a) }
+	inVain := func(r *rig, a *peer) { r.returnAfter(hostedWait, r.failAt(a, 1), a) }
 	atOnce := func(r *rig, a *peer) { r.returnAfter(0, r.failAt(a, 1), a) }
 	for name, c := range map[string]struct {
 		before func(*rig, *peer)
