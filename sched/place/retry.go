@@ -19,7 +19,7 @@ import (
 const (
 	// The pause between probes doubles from probeFirst to probeMost, which is within the bound of law 4.
 	probeFirst, probeMost = time.Second, 3 * time.Second
-	// hostedWait is how long a retry waits for a peer at which its job has any process.
+	// hostedWait is how long a retry waits for a peer at which its job has any process. A last attempt may add as much.
 	hostedWait = 2 * time.Second
 	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
 	// silent one counts as unreachable.
