@@ -35,6 +35,18 @@ func (l *Log) standIn() bool {
 	if change >= 0 {
 		upTo = open[change].GetIndex()
 	}
+	// Raft commits a change of an earlier term only together with the leader's first entry, which comes after it. The
+	// other may have applied that change already, so only a person can say that it has not gone on with a third.
+	ackUpTo := upTo
+	if s.RaftState == raft.StateLeader && change >= 0 && open[change].GetTerm() < s.GetTerm() {
+		if !l.forced {
+			return false
+		}
+		first := slices.IndexFunc(open, func(e *pb.Entry) bool { return e.GetTerm() == s.GetTerm() })
+		if first >= 0 { // Otherwise it is not stored yet, and a later review finds it.
+			ackUpTo = open[first].GetIndex()
+		}
+	}
 	// A change that the other proposed as this term's leader is on both disks. Committing it says nothing
 	// false in its name, and the members that follow from it may need the other's vote.
 	theirs := change >= 0 && open[change].GetTerm() == s.GetTerm() && s.GetVote() != l.id
@@ -51,7 +63,7 @@ func (l *Log) standIn() bool {
 			}
 			l.stepAs(id, m)
 		case s.RaftState == raft.StateLeader:
-			l.stepAs(id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm(), Index: upTo})
+			l.stepAs(id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm(), Index: ackUpTo})
 		case change >= 0:
 			l.stepAs(id, Message{Type: int32(pb.MsgHeartbeat), Term: s.GetTerm(), Commit: upTo})
 		case s.RaftState == raft.StateCandidate:

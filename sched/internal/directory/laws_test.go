@@ -143,6 +143,12 @@ func TestAnOldCopyDoesNotGoOnWithoutAnswers(t *testing.T) {
 	tryLaws(t, 1799068527059, allFaults[killed])
 }
 
+// In this run a new leader of two voters loses the other before it has committed its predecessor's change of members.
+func TestALeaderIsFoundAfterAnInterruptedChange(t *testing.T) {
+	killed := slices.IndexFunc(allFaults, func(f faults) bool { return f.name == "several are killed" })
+	tryLaws(t, 1799183249358, allFaults[killed])
+}
+
 func TestASeedGivesTheSameRunTwice(t *testing.T) {
 	for _, f := range allFaults {
 		if a, b := tryLaws(t, 4, f), tryLaws(t, 4, f); a.rand.Uint64() != b.rand.Uint64() {
