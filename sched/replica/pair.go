@@ -9,7 +9,7 @@ import (
 )
 
 // standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
-// until that one is removed, and reports whether it does so.
+// until that one is removed. It reports whether this peer is such a survivor, whose copy must be kept.
 //
 // The leader does so when its follower is suspect, and the follower only when the leader's process has
 // certainly ended, so never both at once. This is safe because two
@@ -40,7 +40,7 @@ func (l *Log) standIn() bool {
 	ackUpTo := upTo
 	if s.RaftState == raft.StateLeader && change >= 0 && open[change].GetTerm() < s.GetTerm() {
 		if !l.forced {
-			return false
+			return true
 		}
 		first := slices.IndexFunc(open, func(e *pb.Entry) bool { return e.GetTerm() == s.GetTerm() })
 		if first >= 0 { // Otherwise it is not stored yet, and a later review finds it.

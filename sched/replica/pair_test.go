@@ -49,3 +49,17 @@ func TestForceAtALeaderThatHasInheritedAChange(t *testing.T) {
 	leader.mustWork()
 	leader.mustRest(2)
 }
+
+func TestALeaderThatHasInheritedAChangeKeepsTheLastCopy(t *testing.T) {
+	leader, follower := inheritChange(t)
+	follower.kill()
+	follower.disk = nil
+	follower.restart()
+	leader.mustWait()
+	if leader.log == nil {
+		t.Fatal("the last copy is deleted")
+	}
+	leader.log.Force()
+	leader.turn()
+	leader.mustWork()
+}
