@@ -48,8 +48,11 @@ func (l *Log) standIn() bool {
 			ackUpTo = open[first].GetIndex()
 		}
 	}
+	// A change that the other proposed as this term's leader is on both disks. Committing it says nothing
+	// false in its name, and the members that follow from it may need the other's vote.
+	theirs := change >= 0 && open[change].GetTerm() == s.GetTerm() && s.GetVote() != l.id
 	for _, id := range gone {
-		l.contacts[id].givenUp = true
+		l.contacts[id].givenUp = l.contacts[id].givenUp || !theirs
 		switch {
 		case l.removal(l.id) != 0: // forced: the change gives way to an empty entry of a later term
 			before, err := l.store.Term(upTo - 1)
@@ -87,7 +90,8 @@ func (l *Log) takeBack() {
 			continue
 		}
 		if s := l.node.BasicStatus(); s.RaftState == raft.StateLeader {
-			// To resign drops what is not committed. So a leader that may yet reach a majority removes the voter instead.
+			// To resign drops what is not committed. So a leader that may yet reach a majority removes
+			// the voter instead.
 			if 2*l.count(func(v Member) bool { return v.Voter && l.health(v.ID) < Dead }) > l.voters() {
 				return
 			}

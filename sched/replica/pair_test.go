@@ -84,6 +84,39 @@ func TestAVoterThatWasGivenUpIsNeededAfterAPromotion(t *testing.T) {
 	c.mustRest(2)
 }
 
+// The follower commits a promotion that its leader had proposed. That leader counts again as soon as it is back.
+func TestTheProposerOfAPromotionIsNotGivenUp(t *testing.T) {
+	faults := map[string]func(*peer){
+		"silent":    func(p *peer) { p.link(Down) },
+		"hung disk": func(p *peer) { p.hung = true },
+	}
+	for name, fail := range faults {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3, 0)
+			leader, follower, third := c.mustWork(), c.peers[1], c.peers[2]
+			third.kill()
+			c.mustWork()
+			third.restart()
+			hasPromotion := func() bool {
+				l := follower.log
+				return len(l.members) == 3 && l.writing == nil &&
+					slices.ContainsFunc(l.store.between(l.applied, l.store.last()), isChange)
+			}
+			for !hasPromotion() {
+				c.run(100 * time.Microsecond)
+			}
+			leader.kill()
+			for follower.log.leader() != follower.log.id {
+				c.run(100 * time.Microsecond)
+			}
+			fail(third)
+			c.run(time.Second)
+			leader.restart()
+			c.mustWork()
+		})
+	}
+}
+
 // Faults follow each other within the time of a change of members. Some peers stay away. If the others can go on
 // after a restart, they must do so without one, since a restart only forgets.
 func TestARestartIsNeverNeeded(t *testing.T) {
