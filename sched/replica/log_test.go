@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-var seeds = flag.Uint64("seeds", 150, "runs of each test with random faults")
+var seeds = flag.Uint64("seeds", 150, "runs of TestFaults")
 
 func TestOwnersDieUntilOneIsLeft(t *testing.T) {
 	c := newCluster(t, 5, 0)

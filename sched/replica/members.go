@@ -31,7 +31,7 @@ type membership struct {
 	// contacts has a record for every member, by number. It may also have one for a peer whose
 	// membership this log has not applied yet.
 	//
-	// Invariant: contacts[m.ID] != nil for every member. Only takeBack clears a contact's givenUp.
+	// Invariant: contacts[m.ID] != nil for every member. Once givenUp is set in a contact, it stays set.
 	// No flag is stored, so a restarted member goes on alone only after it has met the other again.
 	contacts map[uint64]*contact
 

@@ -28,7 +28,6 @@ func (l *Log) standIn() bool {
 	}
 	if len(gone) == 0 {
 		l.forced = false
-		l.takeBack()
 		return false
 	}
 	s, open := l.node.BasicStatus(), l.store.between(l.applied, l.store.last())
@@ -76,29 +75,6 @@ func (l *Log) standIn() bool {
 		}
 	}
 	return true
-}
-
-// takeBack listens again to a voter that was given up and has returned before its removal. It is called when this
-// peer no longer stands in, as after a change that adds a third voter. The others may then need the one that is back.
-//
-// It is safe because it does only what a restart may do at any time. It forgets what it knew of that voter, and it
-// ends its lead, so that raft forgets the acknowledgements that standIn made up.
-func (l *Log) takeBack() {
-	for _, m := range l.members {
-		c := l.contacts[m.ID]
-		if !m.Voter || !c.givenUp || l.host.Health(c.peer) >= Down {
-			continue
-		}
-		if s := l.node.BasicStatus(); s.RaftState == raft.StateLeader {
-			// To resign drops what is not committed. So a leader that may yet reach a majority removes
-			// the voter instead.
-			if 2*l.count(func(v Member) bool { return v.Voter && l.health(v.ID) < Dead }) > l.voters() {
-				return
-			}
-			l.stepAs(l.id, Message{Type: int32(pb.MsgAppResp), Term: s.GetTerm() + 1})
-		}
-		*c = contact{peer: c.peer, was: c.was}
-	}
 }
 
 // outlivesOther reports whether this one of two voters may go on without the other.

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -66,24 +65,6 @@ func TestALeaderThatHasInheritedAChangeKeepsTheLastCopy(t *testing.T) {
 	leader.mustWork()
 }
 
-// The leader commits a promotion in its follower's name. Then two of three voters are enough, whichever they are.
-func TestAVoterThatWasGivenUpIsNeededAfterAPromotion(t *testing.T) {
-	c := newCluster(t, 3, 0)
-	leader, follower, third := c.mustWork(), c.peers[1], c.peers[2]
-	third.kill()
-	c.mustWork()
-	third.restart()
-	for len(leader.log.members) < 3 || leader.log.applied >= leader.log.changeAt {
-		c.run(100 * time.Microsecond)
-	}
-	third.kill()
-	follower.kill()
-	c.mustWait()
-	follower.restart()
-	c.mustWork()
-	c.mustRest(2)
-}
-
 // The follower commits a promotion that its leader had proposed. That leader counts again as soon as it is back.
 func TestTheProposerOfAPromotionIsNotGivenUp(t *testing.T) {
 	faults := map[string]func(*peer){
@@ -117,68 +98,46 @@ func TestTheProposerOfAPromotionIsNotGivenUp(t *testing.T) {
 	}
 }
 
-// Faults follow each other within the time of a change of members. Some peers stay away. If the others can go on
-// after a restart, they must do so without one, since a restart only forgets.
-func TestARestartIsNeverNeeded(t *testing.T) {
-	for seed := range *seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			c := newCluster(t, 3+int(seed%2), seed)
-			for range 4 {
-				c.disturbAChange()
+// The leader commits a promotion in its follower's name, and loses the new voter. It does not listen to the follower
+// again, so it waits. Its copy stays, even if the others return without theirs.
+func TestALeaderThatLosesBothOthersDuringAPromotionCanGoOn(t *testing.T) {
+	remedies := map[string]func(leader, follower, third *peer){
+		"the new voter returns": func(_, follower, third *peer) {
+			follower.restart()
+			third.restart()
+		},
+		"the leader restarts": func(leader, follower, _ *peer) {
+			follower.restart()
+			leader.kill()
+			leader.restart()
+		},
+		"force": func(leader, follower, third *peer) {
+			follower.disk, third.disk = nil, nil
+			follower.restart()
+			third.restart()
+			leader.mustWait()
+			if leader.log == nil {
+				leader.t.Fatal("the last copy is deleted")
 			}
-			away := c.peers[c.rng.IntN(len(c.peers))]
-			away.kill()
-			rest := slices.DeleteFunc(slices.Clone(c.peers), func(p *peer) bool { return p == away })
-			for _, p := range rest {
-				p.comeBack()
+			leader.log.Force()
+			leader.turn()
+		},
+	}
+	for name, remedy := range remedies {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 3, 0)
+			leader, follower, third := c.mustWork(), c.peers[1], c.peers[2]
+			third.kill()
+			c.mustWork()
+			third.restart()
+			for len(leader.log.members) < 3 || leader.log.applied >= leader.log.changeAt {
+				c.run(100 * time.Microsecond)
 			}
-			if c.working() != nil {
-				return
-			}
-			for _, p := range rest {
-				p.log, p.off = nil, true
-			}
-			for _, p := range rest {
-				p.restart()
-			}
+			third.kill()
+			follower.kill()
 			c.mustWait()
+			remedy(leader, follower, third)
+			c.mustWork()
 		})
 	}
-}
-
-// comeBack starts a peer if it is off, and mends its links.
-func (p *peer) comeBack() {
-	if p.off {
-		p.restart()
-	}
-	p.link(Up)
-}
-
-// disturbAChange has a peer leave the members and join them again, and makes up to three faults meanwhile.
-func (c *cluster) disturbAChange() {
-	for _, p := range c.peers {
-		p.comeBack()
-	}
-	c.mustWork()
-	c.mustRest(copies)
-	joiner := c.peers[c.rng.IntN(len(c.peers))]
-	joiner.kill()
-	c.working()
-	joiner.restart()
-	c.run(time.Duration(c.rng.IntN(60)) * time.Millisecond)
-	for range 3 {
-		p := c.peers[c.rng.IntN(len(c.peers))]
-		switch n := c.rng.IntN(4); {
-		case p.off:
-			p.restart()
-		case n == 0:
-			p.link(Dead)
-		case n == 1 && p.owns():
-			p.write(p.name)
-		default:
-			p.kill()
-		}
-		c.run(time.Duration(c.rng.IntN(8)) * time.Millisecond)
-	}
-	c.working()
 }

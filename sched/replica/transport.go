@@ -42,8 +42,8 @@ type contact struct {
 	// unwritable says that the member cannot store records.
 	unwritable bool
 
-	// givenUp says that this peer answers raft in the member's name. So it exchanges no
-	// message with the real one: see standIn and takeBack.
+	// givenUp says that this peer answers raft in the member's name. So it never exchanges a
+	// message with the real one again.
 	givenUp bool
 
 	// end is where the member's log ends, as it last said. It is zero if it has not said.
