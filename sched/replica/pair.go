@@ -9,7 +9,7 @@ import (
 )
 
 // standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
-// until that one is removed. It reports whether this peer is such a survivor, whose copy must be kept.
+// until that one is removed.
 //
 // The leader does so when its follower is suspect, and the follower only when the leader's process has
 // certainly ended, so never both at once. This is safe because two
@@ -17,6 +17,9 @@ import (
 // committed entry. That holds only up to the next change of members, so standIn commits that change
 // first and then looks again. If the change removes this peer, the other may have gone on alone, or
 // may come back and need this vote. Then this peer keeps its log and waits.
+//
+// It reports whether this peer's copy must be kept even if the other has none. That is so for such a
+// survivor, and for a leader of two that has inherited a change.
 func (l *Log) standIn() bool {
 	var gone []uint64
 	pair := l.voters() == 2 && l.isVoter(l.id) && l.removal(l.id) == 0 && !l.mayLackEntries
@@ -28,7 +31,7 @@ func (l *Log) standIn() bool {
 	}
 	if len(gone) == 0 {
 		l.forced = false
-		return false
+		return pair && l.hasInheritedChange()
 	}
 	s, open := l.node.BasicStatus(), l.store.between(l.applied, l.store.last())
 	upTo, change := l.store.last(), slices.IndexFunc(open, isChange)
@@ -38,7 +41,7 @@ func (l *Log) standIn() bool {
 	// Raft commits a change of an earlier term only together with the leader's first entry, which comes after it. The
 	// other may have applied that change already, so only a person can say that it has not gone on with a third.
 	ackUpTo := upTo
-	if s.RaftState == raft.StateLeader && change >= 0 && open[change].GetTerm() < s.GetTerm() {
+	if l.hasInheritedChange() {
 		if !l.forced {
 			return true
 		}
@@ -75,6 +78,13 @@ func (l *Log) standIn() bool {
 		}
 	}
 	return true
+}
+
+// hasInheritedChange reports whether this peer leads, and the next change of members is of an earlier term.
+func (l *Log) hasInheritedChange() bool {
+	s, open := l.node.BasicStatus(), l.store.between(l.applied, l.store.last())
+	change := slices.IndexFunc(open, isChange)
+	return s.RaftState == raft.StateLeader && change >= 0 && open[change].GetTerm() < s.GetTerm()
 }
 
 // outlivesOther reports whether this one of two voters may go on without the other.

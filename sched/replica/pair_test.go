@@ -7,8 +7,8 @@ import (
 )
 
 // inheritChange restarts two voters during a change of members. It returns when the one that has the change is
-// elected, and has heard from the other but has not committed.
-func inheritChange(t *testing.T) (leader, follower *peer) {
+// elected and has not committed. If isHeard, the other has answered that leader once.
+func inheritChange(t *testing.T, isHeard bool) (leader, follower *peer) {
 	c := newCluster(t, 3, 0)
 	leader, follower = c.mustWork(), c.peers[1]
 	third := c.peers[2]
@@ -22,18 +22,19 @@ func inheritChange(t *testing.T) (leader, follower *peer) {
 	leader.kill()
 	leader.restart()
 	follower.restart()
-	for end := c.now.Add(time.Minute); !leader.log.contacts[follower.log.id].follows && c.now.Before(end); {
-		c.run(time.Millisecond)
-	}
 	l := leader.log
-	if l.leader() != l.id || leader.owns() || !isChange(l.store.between(l.applied, l.store.last())[0]) {
+	isThere := func() bool { return l.leader() == l.id && l.contacts[follower.log.id].follows == isHeard }
+	for end := c.now.Add(time.Minute); !isThere() && c.now.Before(end); {
+		c.run(100 * time.Microsecond)
+	}
+	if !isThere() || leader.owns() || !isChange(l.store.between(l.applied, l.store.last())[0]) {
 		t.Fatal("no leader has inherited a change")
 	}
 	return leader, follower
 }
 
 func TestALeaderThatHasInheritedAChangeGoesOnWhenItsFollowerReturns(t *testing.T) {
-	leader, follower := inheritChange(t)
+	leader, follower := inheritChange(t, true)
 	follower.kill()
 	leader.mustWait()
 	follower.restart()
@@ -42,7 +43,7 @@ func TestALeaderThatHasInheritedAChangeGoesOnWhenItsFollowerReturns(t *testing.T
 }
 
 func TestForceAtALeaderThatHasInheritedAChange(t *testing.T) {
-	leader, follower := inheritChange(t)
+	leader, follower := inheritChange(t, true)
 	follower.kill()
 	leader.mustWait()
 	leader.log.Force()
@@ -52,17 +53,22 @@ func TestForceAtALeaderThatHasInheritedAChange(t *testing.T) {
 }
 
 func TestALeaderThatHasInheritedAChangeKeepsTheLastCopy(t *testing.T) {
-	leader, follower := inheritChange(t)
-	follower.kill()
-	follower.disk = nil
-	follower.restart()
-	leader.mustWait()
-	if leader.log == nil {
-		t.Fatal("the last copy is deleted")
+	for _, isHeard := range []bool{true, false} {
+		leader, follower := inheritChange(t, isHeard)
+		follower.kill()
+		follower.disk = nil
+		follower.restart()
+		leader.mustWait()
+		follower.link(Down)
+		follower.link(Up)
+		leader.mustWait()
+		if leader.log == nil {
+			t.Fatalf("the last copy is deleted; the follower was heard: %v", isHeard)
+		}
+		leader.log.Force()
+		leader.turn()
+		leader.mustWork()
 	}
-	leader.log.Force()
-	leader.turn()
-	leader.mustWork()
 }
 
 // The follower commits a promotion that its leader had proposed. That leader counts again as soon as it is back.
