@@ -20,6 +20,9 @@ var errFull = errors.New("table of records is full")
 
 // recordStore is kad-dht's datastore. It is a two-level map, so that the providers of one key are
 // found without a scan. It limits the records in total and per peer.
+//
+// kad-dht must write each provider record through at once. From v0.42.2 on it keeps up to 256 in a
+// buffer of its own, where forget cannot reach them, and one refused record fails the whole batch.
 type recordStore struct {
 	// max limits the number of all records, and quota those of one peer.
 	max, quota int

@@ -29,7 +29,7 @@ PREFACE = """The programs raygo and raygo-peer link the Go modules below, unchan
 the same licence and patent grant as golang.org/x/sys."""
 # What a wheel's tag calls each GOARCH, by GOOS.
 MACHINES = {"linux": {"amd64": "x86_64", "arm64": "aarch64"}, "darwin": {"amd64": "x86_64", "arm64": "arm64"}}
-OLDEST_MACOS = "12_0"  # that the Go of go.mod supports
+OLDEST_MACOS = "13_0"  # that the Go of go.mod supports
 
 
 def platform_tag(system: str, arch: str) -> str:
