@@ -3,6 +3,7 @@ package sched
 import (
 	"container/heap"
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -101,9 +102,7 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 		raygo.CPU: cfg.Resources.CPU, raygo.Memory: raygo.Quantity(cfg.Resources.Memory),
 		raygo.GPU: q(float64(len(cfg.Resources.GPUIDs))),
 	}
-	for k, v := range cfg.Resources.Custom {
-		totals[k] = v
-	}
+	maps.Copy(totals, cfg.Resources.Custom)
 	return &msg.PeerUp{
 		Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform, Features: msg.AllFeatures,
 		Transient: cfg.Transient,

@@ -112,8 +112,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	w, file, err := conn.Handshake(ctx, hello)
 	if err != nil {
 		_ = conn.Close()
-		var f *shared.Failure
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*shared.Failure](err); ok {
 			return nil, fmt.Errorf("attach to the peer: %w", errorOf(f))
 		}
 		return nil, fmt.Errorf("attach to the peer: %w", err)

@@ -180,8 +180,7 @@ func (out *outbound) failWith(err error) {
 		return
 	}
 	f := r.failure(shared.CodeApp, err.Error())
-	var p *panicError
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*panicError](err); ok {
 		f.Stack = p.stack
 	}
 	f.Causes = causesIn(err, r.class.readers())

@@ -85,7 +85,7 @@ func kept(t *testing.T) (seeds []old) {
 	if err != nil && !os.IsNotExist(err) {
 		t.Fatal(err)
 	}
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		word, kind, _ := strings.Cut(line, " ")
 		if word == "" {
 			continue

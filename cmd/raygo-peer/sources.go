@@ -178,8 +178,7 @@ func setFromNode(fs *pflag.FlagSet, name string, value *yaml.Node) error {
 
 // cause unwraps pflag's error, which would name a flag that was not on the command line.
 func cause(err error) error {
-	var bad *pflag.InvalidValueError
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return bad.Unwrap()
 	}
 	return err

@@ -156,8 +156,7 @@ func (c *call) move(fd uintptr) (again bool) {
 func (c *call) end(op string, err error) (int, error) {
 	c.b = nil
 	if err != nil {
-		var e *net.OpError
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*net.OpError](err); ok {
 			e.Op = op
 		}
 		return c.n, err

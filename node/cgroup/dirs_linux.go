@@ -16,7 +16,7 @@ func Dirs(root, controller string) (v2, v1 []string) {
 	for line := range strings.Lines(read(root, "proc/self/cgroup")) {
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(f) == 3 {
-			for _, c := range strings.Split(f[1], ",") {
+			for c := range strings.SplitSeq(f[1], ",") {
 				own[c] = f[2]
 			}
 		}

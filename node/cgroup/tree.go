@@ -113,7 +113,7 @@ func move(dir string) error {
 	if _, err := os.Stat(to); err != nil {
 		return nil
 	}
-	for _, pid := range strings.Fields(read(dir, "cgroup.procs")) {
+	for pid := range strings.FieldsSeq(read(dir, "cgroup.procs")) {
 		if err := write(to, "cgroup.procs", pid); err != nil && !errors.Is(err, unix.ESRCH) {
 			return fmt.Errorf("move process %s to the peer's control group: %w", pid, err)
 		}

@@ -33,9 +33,7 @@ func (s *Spec) withVariable(name, value string) *Spec {
 func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 	vars := s.inherited(variablesOf(own))
 	vars["TMPDIR"] = tmp
-	for k, v := range s.Env {
-		vars[k] = v
-	}
+	maps.Copy(vars, s.Env)
 	if s.Adjust != nil {
 		s.Adjust(vars)
 	}

@@ -355,8 +355,7 @@ func (m *Mesh) slot(slots chan struct{}, f func()) bool {
 
 // opened records the result of open.
 func (m *Mesh) opened(e *entry, err error) {
-	var bad violation
-	if errors.As(err, &bad) {
+	if _, ok := errors.AsType[violation](err); ok {
 		m.ban(e.name, e.id, err.Error())
 	}
 	m.mu.Lock()

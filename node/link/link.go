@@ -178,8 +178,7 @@ const protectTag = "raygo-link"
 
 // fail ends the link without waiting, and bans the peer if err is a violation of the protocol.
 func (l *link) fail(err error) {
-	var bad violation
-	if errors.As(err, &bad) {
+	if _, ok := errors.AsType[violation](err); ok {
 		l.m.ban(l.name, l.id, err.Error())
 	}
 	l.end(err.Error(), false)

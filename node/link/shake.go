@@ -251,8 +251,7 @@ func (m *Mesh) acceptControl(s network.Stream) {
 	if err == nil {
 		return
 	}
-	var bad violation
-	if errors.As(err, &bad) {
+	if _, ok := errors.AsType[violation](err); ok {
 		m.ban(id.String(), id, err.Error())
 	}
 	m.counts.refused.Add(1)

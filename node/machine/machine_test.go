@@ -4,6 +4,7 @@ package machine
 
 import (
 	"context"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -43,9 +44,7 @@ func TestDetectRespectsControlGroups(t *testing.T) {
 		m := map[string]string{
 			"proc/meminfo": meminfo, "proc/self/status": status8, "proc/stat": "cpu 1\nbtime 1767225600\n",
 		}
-		for k, v := range more {
-			m[k] = v
-		}
+		maps.Copy(m, more)
 		return m
 	}
 	tests := []struct {

@@ -51,8 +51,7 @@ func readVersioned(file, kind string, newest int, limit int64) ([]byte, error) {
 
 // damaged returns the error for a file that cannot be decoded.
 func damaged(what, file, remedy string, err error) error {
-	var unknown *cbor.UnknownFieldError
-	if errors.As(err, &unknown) {
+	if _, ok := errors.AsType[*cbor.UnknownFieldError](err); ok {
 		return fmt.Errorf("read %s: %s was %w, or is damaged; it is left as it is: "+
 			"run the newer release, or move the file away and %s", what, file, format.ErrNewer, remedy)
 	}

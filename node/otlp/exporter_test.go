@@ -57,7 +57,7 @@ func TestFromEnvironment(t *testing.T) {
 		{env: "OTEL_EXPORTER_OTLP_ENDPOINT=http://c OTEL_EXPORTER_OTLP_TIMEOUT=1s", err: "milliseconds"},
 	} {
 		env := map[string]string{}
-		for _, v := range strings.Fields(c.env) {
+		for v := range strings.FieldsSeq(c.env) {
 			name, value, _ := strings.Cut(v, "=")
 			env[name] = value
 		}

@@ -1,6 +1,7 @@
 package swarm
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -46,10 +47,8 @@ func (b *budget) take(w *waiter, n int64, now time.Time) bool {
 			return true
 		}
 	}
-	for _, o := range b.waiting {
-		if o == w {
-			return false
-		}
+	if slices.Contains(b.waiting, w) {
+		return false
 	}
 	b.waiting = append(b.waiting, w)
 	return false

@@ -31,7 +31,7 @@ func invokedFn(context.Context) (invocation, error) { return invocation{os.Args,
 func TestTooLargeAnEnvironmentIsRefused(t *testing.T) {
 	peertest.NeedsOwnPeers(t, "its program connects to the peer by itself")
 	t.Setenv("INVOCATION_LONG", strings.Repeat("x", 100<<10))
-	for _, name := range strings.Fields("A B C D E F G H I J K") {
+	for name := range strings.FieldsSeq("A B C D E F G H I J K") {
 		t.Setenv("INVOCATION_LONG_"+name, strings.Repeat("x", 100<<10))
 	}
 	p := peertest.Start(t, node.Config{})

@@ -394,7 +394,7 @@ func testReach(t *testing.T, user int, tier launch.Tier, open ...string) {
 			if !bytes.Contains(env, []byte(secretText)) {
 				continue
 			}
-			for _, kv := range bytes.Split(env, []byte{0}) {
+			for kv := range bytes.SplitSeq(env, []byte{0}) {
 				if tmp, ok := bytes.CutPrefix(kv, []byte("TMPDIR=")); ok {
 					a.Tmp = string(tmp)
 				}
@@ -422,7 +422,7 @@ func below(pid int) (all []int) {
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, f := range files {
 		b, _ := os.ReadFile(f)
-		for _, word := range strings.Fields(string(b)) {
+		for word := range strings.FieldsSeq(string(b)) {
 			var child int
 			if _, err := fmt.Sscan(word, &child); err == nil {
 				all = append(append(all, child), below(child)...)

@@ -2,6 +2,7 @@ package world
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -215,9 +216,7 @@ func (p *Peer) advert() *msg.PeerUp {
 	if len(r.GPUIDs) > 0 {
 		totals[raygo.GPU] = raygo.Unit * raygo.Quantity(len(r.GPUIDs))
 	}
-	for name, q := range r.Custom {
-		totals[name] = q
-	}
+	maps.Copy(totals, r.Custom)
 	return &msg.PeerUp{
 		Features: msg.AllFeatures,
 		Peer:     p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,

@@ -110,7 +110,7 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := map[string]string{}
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		m := behaviourRow.FindStringSubmatch(line)
 		if m == nil {
 			continue
@@ -152,7 +152,7 @@ func TestLawsNameTheirTests(t *testing.T) {
 		t.Fatal(err)
 	}
 	laws := 0
-	for _, line := range strings.Split(string(text), "\n") {
+	for line := range strings.SplitSeq(string(text), "\n") {
 		if !lawRow.MatchString(line) {
 			continue
 		}

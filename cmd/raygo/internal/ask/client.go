@@ -115,8 +115,7 @@ func List[R any](ctx context.Context, c *Client, q ipc.Query) (all ipc.Rows[R], 
 // handshakeError describes a failed handshake. The result wraps ErrNoPeer, unless the peer is there
 // and has refused the connection.
 func handshakeError(path string, err error) error {
-	var refused *raygo.Failure
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[*raygo.Failure](err); ok {
 		return fmt.Errorf("the peer at unix://%s refuses: %w", path, err)
 	}
 	return fmt.Errorf("%w at unix://%s: %w", ErrNoPeer, path, err)
@@ -124,8 +123,7 @@ func handshakeError(path string, err error) error {
 
 // rootCause returns the underlying system error, so that a message does not repeat the path.
 func rootCause(err error) error {
-	var sys *os.SyscallError
-	if errors.As(err, &sys) {
+	if sys, ok := errors.AsType[*os.SyscallError](err); ok {
 		return sys.Err
 	}
 	return err

@@ -143,8 +143,7 @@ func (p *process) end() error {
 func (p *process) exited() error {
 	err := <-p.done
 	p.done <- err
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return fmt.Errorf("the process ended with %w", exit)
 	}
 	return errors.New("the process ended with exit code 0")

@@ -143,8 +143,7 @@ func (b *building) run(ctx context.Context, s *cli.Flags, args, platforms []stri
 
 // endedHow describes a non-zero exit code, or returns "".
 func endedHow(err error) string {
-	var code cli.ExitError
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[cli.ExitError](err); ok {
 		return fmt.Sprintf(" with exit code %d", code)
 	}
 	return ""
