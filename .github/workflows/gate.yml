@@ -32,7 +32,9 @@ jobs:
           go-version-file: go.mod
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: | # Ray's libraries have no wheel for the newest
+            3.14
+            3.15
       - name: Allow user namespaces, which isolate tasks and the tests of Ray's libraries
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.lane }}

@@ -29,7 +29,7 @@ jobs:
           go-version-file: go.mod
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - run: go test ./internal/platform/... ./objects ./sdk/ipc
       - run: go run ./cmd/raygo demo
       - run: pip install ./sdk/python -r sdk/python/requirements-test.txt

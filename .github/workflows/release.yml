@@ -31,7 +31,7 @@ jobs:
           cache: false # nothing that another run has built goes into a release
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - name: Check that the tag is the version in node/config.go
         run: grep -xF "const Version = \"${GITHUB_REF_NAME#v}\"" node/config.go
       - run: pip install "$(grep ^uv== sdk/python/requirements-test.txt)"
