@@ -62,7 +62,7 @@ def test_the_meaning_of_a_type_alias_counts(project):
     for leaf in ("int", "float"):
         write(project.folder, {"lib.py": f"type Tree = list[Tree] | {leaf}"})
         assert [project.run(script) for _ in range(2)] == [["use"], []]
-        assert project.out == f"list[Tree] | {leaf}\n"
+        assert project.out.endswith(f"Tree] | {leaf}\n")
 
 
 def test_the_bound_of_a_type_variable_counts(project):

@@ -34,6 +34,7 @@ WRAPPED: dict[type, tuple[str, ...]] = {
 }
 # These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
 _EVALUATORS = ("query", "eval")
+_CONSTANTS = ("LOAD_CONST", "LOAD_COMMON_CONSTANT")  # Python 3.15 loads None with the second.
 
 
 class Import(NamedTuple):
@@ -172,4 +173,4 @@ def begins_as_none(module: str, name: str) -> bool:
     code = compiled(spec) if spec else None
     pairs = itertools.pairwise(_instructions(code) if code else ())
     values = [value for value, store in pairs if store.opname.startswith("STORE_") and store.argval == name]
-    return bool(values) and all(value.opname == "LOAD_CONST" and value.argval is None for value in values)
+    return bool(values) and all(value.opname in _CONSTANTS and value.argval is None for value in values)

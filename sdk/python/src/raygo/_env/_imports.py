@@ -17,7 +17,7 @@ import site
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from typing import Any, TypedDict
+from typing import Any, TypedDict, cast
 
 from raygo._env import _given, _search, _unedited, _venv, _versions
 
@@ -267,7 +267,7 @@ class _Named:
         loader = None if file.endswith((".so", ".pyc")) else SourceFileLoader(name, file)
         if loader and _unedited.VARIABLE in os.environ and os.path.isfile(copy) and target is None:
             loader = _unedited.Loader(name, file, copy)
-        return spec_from_file_location(name, file, loader=loader)
+        return spec_from_file_location(name, file, loader=cast(Any, loader))  # 3.15's stubs refuse it
 
 
 class _LastResort:

@@ -7,7 +7,7 @@ import os
 import re
 import sys
 from importlib.machinery import ModuleSpec, SourceFileLoader
-from typing import NamedTuple
+from typing import Any, NamedTuple, cast
 
 from raygo._env import _ray_name, _search
 
@@ -113,7 +113,7 @@ def spec_of(loader: SourceFileLoader) -> ModuleSpec:
     """Describe the module that a loader has."""
     from importlib.util import spec_from_file_location
 
-    spec = spec_from_file_location(loader.name, loader.path, loader=loader)
+    spec = spec_from_file_location(loader.name, loader.path, loader=cast(Any, loader))  # 3.15's stubs refuse it
     assert spec
     return spec
 
