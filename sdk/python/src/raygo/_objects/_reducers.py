@@ -16,7 +16,7 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _class_names, _lazy_imports, _tensors
+from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -45,13 +45,15 @@ def reducer_of(cls: type) -> Reducer | None:
         return _exception
     if cls is _lazy_imports.TYPE:
         return _lazy_imports.reduce
+    if cls is _sentinels.TYPE:
+        return lambda sentinel: NotImplemented if has_name(sentinel) else _sentinels.reduce(sentinel)
     if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
         return _tensors.reduce
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow
     if "typing.TypeAliasType" in names:
-        return lambda alias: NotImplemented if has_name(alias) else _annotations.reduce_alias(alias)
+        return _alias
     if "annotationlib.ForwardRef" in names:
         return _annotations.reduce_forward_ref
     if "numpy.memmap" in names:
@@ -75,6 +77,12 @@ def _exception(error: BaseException) -> Any:
     if has_own_rule(error) or not isinstance(type(error).__init__, FunctionType):
         return NotImplemented
     return _blank, (type(error), _members(error)), _state(error), None, None, _fill
+
+
+def _alias(alias: Any) -> Any:
+    # pickle looks for an alias at the top of its module, even for one in a class.
+    is_found = has_name(alias) and "." not in getattr(alias, "__qualname__", "")
+    return NotImplemented if is_found else _annotations.reduce_alias(alias)
 
 
 def _arrow(array: Any) -> Any:
