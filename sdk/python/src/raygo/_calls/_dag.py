@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn
 
+from raygo._protocol._dicts import DICTS
+
 
 class DAGInputData(NamedTuple):
     """What `execute` was called with."""
@@ -226,6 +228,6 @@ def _replaced(value: Any, replace: Callable[[DAGNode], Any]) -> Any:
         return replace(value)
     if type(value) in (list, tuple):
         return type(value)(_replaced(item, replace) for item in value)
-    if type(value) is dict:
-        return {key: _replaced(item, replace) for key, item in value.items()}
+    if type(value) in DICTS:
+        return type(value)({key: _replaced(item, replace) for key, item in value.items()})
     return value

@@ -27,6 +27,7 @@ from raygo._env import _search
 from raygo._objects import _reducers, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
+from raygo._protocol._dicts import DICTS
 
 # Python keeps these in a class. They differ between runs, or between a class and its pickled copy.
 _BOOKKEEPING = frozenset(
@@ -449,8 +450,8 @@ def _is_literal(value: Any) -> bool:
     """Say whether a value has only what a class's author writes, as in `__columns__ = ["a", "b"]`."""
     parts = [value]
     for part in parts:
-        if type(part) in (dict, frozenset, list, set, tuple) and len(parts) < _MAX_LITERAL:
-            parts += [*part, *(part.values() if type(part) is dict else ())]
+        if type(part) in (*DICTS, frozenset, list, set, tuple) and len(parts) < _MAX_LITERAL:
+            parts += [*part, *(part.values() if type(part) in DICTS else ())]
         elif not (_is_simple(type(part)) or _hints.is_hint(part)):
             return False
     return True

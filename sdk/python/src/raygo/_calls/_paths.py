@@ -11,6 +11,7 @@ from typing import Any
 
 from raygo._calls import _own_code
 from raygo._objects import _values
+from raygo._protocol import _dicts
 
 _MAX_LENGTH = 1024
 _MAX_VALUES = 100_000  # that one search looks at
@@ -85,7 +86,8 @@ def _may_list_files(container: Any) -> bool:
     if isinstance(container, (list, tuple)):
         sample = [*container[:: len(container) // _SAMPLE], container[-1]]
     else:
-        sample = list(itertools.islice(container.items() if isinstance(container, dict) else container, _SAMPLE))
+        items = container.items() if isinstance(container, _dicts.DICTS) else container
+        sample = list(itertools.islice(items, _SAMPLE))
     texts = named_in(sample, lambda value: value if value is sample else _first_parts(value))
     # A file may be an output that does not exist yet. But "/" does, also for the paths of URLs.
     return any(os.path.exists(os.path.dirname(text).rstrip("/") or text) for text in texts)
@@ -94,7 +96,7 @@ def _may_list_files(container: Any) -> bool:
 def parts_if_few(value: Any) -> Any:
     """List the parts of a setting for `named_in`. Those of a large container are data."""
     parts = list(itertools.islice(_all_parts(value), 2 * _MANY + 1)) if not _is_array_of_texts(value) else []
-    return parts if len(parts) <= (2 * _MANY if isinstance(value, dict) else _MANY) else ()
+    return parts if len(parts) <= (2 * _MANY if isinstance(value, _dicts.DICTS) else _MANY) else ()
 
 
 def _first_parts(value: Any) -> Any:
@@ -104,7 +106,7 @@ def _first_parts(value: Any) -> Any:
 def _parts(value: Any) -> Any:
     if _is_array_of_texts(value) and len(value) > _MANY and not _may_list_files(_sample_of(value)):
         return ()
-    is_large = issubclass(type(value), (dict, list, tuple, set, frozenset)) and len(value) > _MANY
+    is_large = issubclass(type(value), (*_dicts.DICTS, list, tuple, set, frozenset)) and len(value) > _MANY
     if is_large and not _may_list_files(value):
         return ()
     return _all_parts(value)
@@ -122,8 +124,9 @@ def _sample_of(array: Any) -> Any:
 
 def _all_parts(value: Any) -> Any:
     kind = type(value)
-    if issubclass(kind, dict):
-        return itertools.chain(dict.values(value), dict.keys(value))
+    base = _dicts.base_of(value)
+    if base:
+        return itertools.chain(base.values(value), base.keys(value))
     if issubclass(kind, (list, tuple, set, frozenset)):
         return value
     if _is_array_of_texts(value):

@@ -26,6 +26,7 @@ from raygo._calls import _own_code, _top_level
 from raygo._calls._top_level import FUNCTIONS
 from raygo._env import _search
 from raygo._objects._values import SCALARS
+from raygo._protocol._dicts import DICTS
 
 UNCERTAIN = b""
 _CONSTANT, _GENERATED = b"c", b"g"
@@ -188,9 +189,9 @@ def _of_value(value: object, walk: _Walk) -> Iterator[str]:
         yield _SCALAR + repr(value)
     elif isinstance(value, (enum.Enum, PurePath, Decimal, date, timedelta)):
         yield _VALUE + repr(value)
-    elif isinstance(value, (list, tuple, dict)):
+    elif isinstance(value, (list, tuple, DICTS)):
         yield f"{_VALUE}{type(value).__name__} of {len(value)}"
-        for item in value.items() if isinstance(value, dict) else value:
+        for item in value.items() if isinstance(value, DICTS) else value:
             yield from _of_value(item, walk)
     elif package in _STEADY:
         yield f"{module}.{name}"

@@ -10,6 +10,8 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
+from raygo._protocol._dicts import DICTS
+
 _UINT, _NEGATIVE, _BYTES, _TEXT, _ARRAY, _MAP, _TAG, _SIMPLE = range(0, 256, 32)
 _TIME, _BIG, _BIG_NEGATIVE = 0, 2, 3  # tags
 _NUMBERS = {24: struct.Struct(">B"), 25: struct.Struct(">H"), 26: struct.Struct(">I"), 27: struct.Struct(">Q")}
@@ -49,7 +51,7 @@ def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
         return _head(_BYTES, len(value)) + value
     if isinstance(value, (list, tuple)):
         return _head(_ARRAY, len(value)) + b"".join([dumps(item, default) for item in value])
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return _head(_MAP, len(value)) + b"".join([dumps(k, default) + dumps(v, default) for k, v in value.items()])
     if isinstance(value, datetime):
         return _head(_TAG, _TIME) + dumps((value if value.tzinfo else value.astimezone()).isoformat())

@@ -26,6 +26,7 @@ from raygo._calls._fingerprint import SERVICES
 from raygo._env import _search
 from raygo._objects._reducers import CACHED
 from raygo._objects._values import SCALARS
+from raygo._protocol import _dicts
 
 # A look goes by breadth through the user's own objects, then the insides of libraries' objects, and then the later
 # items of containers. These bound the values that it reads in each of the three.
@@ -144,7 +145,7 @@ class _Look:
         if module.startswith("pandas") and kind.__name__ == "BlockManager":  # the native part of a DataFrame
             return _marks(value.axes)
         marks = self._open_container(value)
-        if kind is not dict and kind not in _SEQUENCES:
+        if kind not in _dicts.DICTS and kind not in _SEQUENCES:
             self._next.append(kind)
             ignored = _OF_LOOKUPS if module.partition(".")[0] == "pandas" else ()
             fields = [field for name, field in _own_code.fields_of(value).items() if name not in ignored]
@@ -152,11 +153,12 @@ class _Look:
         return marks
 
     def _open_container(self, value: Any) -> list[object]:
-        if issubclass(type(value), dict):
-            items = list(itertools.islice(dict.values(value), _MAX_ITEMS))
+        table = _dicts.base_of(value)
+        if table:
+            items = list(itertools.islice(table.values(value), _MAX_ITEMS))
             # A new value may have the address of the one that it replaces, and then only its key differs.
-            keys = [hash(key) for key in itertools.islice(dict.keys(value), _FIRST_ITEMS) if type(key) in _BY_VALUE]
-            marks = [dict.__len__(value), *keys, *_marks(items)]
+            keys = [hash(key) for key in itertools.islice(table.keys(value), _FIRST_ITEMS) if type(key) in _BY_VALUE]
+            marks = [table.__len__(value), *keys, *_marks(items)]
         else:
             base = next((base for base in _SEQUENCES if issubclass(type(value), base)), None)
             if base is None:

@@ -19,6 +19,7 @@ from typing import Any
 from raygo._calls import _own_code
 from raygo._calls._fingerprint import MANY_ITEMS, MAX_TEXT, IncomparableError, at_names, texts_of
 from raygo._objects._values import SCALARS
+from raygo._protocol._dicts import DICTS
 from raygo._worker._cache import _audit, _kept
 from raygo._worker._cache._conditions import MAX_FILES
 
@@ -98,8 +99,8 @@ def _texts_in(arguments: list[Any]) -> list[str]:
 
 def _parts_of(value: Any) -> Collection[Any]:
     kind = type(value)
-    if kind in (list, tuple, dict):
-        parts: Collection[Any] = value.values() if kind is dict else value
+    if kind in (list, tuple, *DICTS):
+        parts: Collection[Any] = value.values() if kind in DICTS else value
         return parts
     has_fields = kind.__name__.endswith("Namespace") or _is_own_module(str(kind.__module__))
     return _own_code.fields_of(value).values() if has_fields else ()

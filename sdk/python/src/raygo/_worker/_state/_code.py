@@ -23,6 +23,7 @@ from typing import Any
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
+from raygo._protocol._dicts import DICTS
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
 MAX_ITEMS = 64  # of a container in which code and markers are looked for
@@ -178,7 +179,7 @@ class Code:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
             self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:MAX_ITEMS]))
-        elif kind is dict:
+        elif kind in DICTS:
             for key, item in itertools.islice(value.items(), MAX_ITEMS):
                 if name := name_of_key(key):
                     (self._queue if type(key) in SCALARS else self._deferred).append((f"{path}[{name}]", item))

@@ -23,6 +23,7 @@ from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_attribute, is_own, with_inner
 from raygo._objects._reducers import full_name
 from raygo._objects._values import SCALARS
+from raygo._protocol._dicts import DICTS
 from raygo._worker._state import _fingerprint
 from raygo._worker._state._code import MAX_ITEMS, Code, name_of_key
 
@@ -32,7 +33,7 @@ _MAX_STEPS = 100_000  # of one search. What it has not reached has no name, so a
 # A value with more items or bytes counts by a checksum, which is quicker.
 _MANY_ITEMS, _MANY_BYTES = 1000, 1 << 20
 _MAX_PARTS = 20_000  # of one value, likewise
-_CONTAINERS = (dict, list, tuple, set, frozenset, deque)
+_CONTAINERS: tuple[type[Any], ...] = (*DICTS, list, tuple, set, frozenset, deque)
 
 
 class Outline(NamedTuple):
@@ -296,8 +297,8 @@ class Names:
         kind = type(value)
         if id(value) in self.code.labels:
             return True
-        if kind in (list, tuple, dict):
-            items = itertools.islice(value.values() if kind is dict else value, MAX_ITEMS)
+        if kind in (list, tuple, *DICTS):
+            items = itertools.islice(value.values() if kind in DICTS else value, MAX_ITEMS)
             return not SCALARS.issuperset(map(type, items))
         return kind is FunctionType or kind in WRAPPED
 
@@ -316,7 +317,7 @@ class Names:
 
     def _items(self, value: Any, walk: _Content) -> Iterator[tuple[str, Any]]:
         kind = type(value)
-        if kind is dict:
+        if kind in DICTS:
             items = itertools.islice(value.items(), MAX_ITEMS)
             yield from ((f"[{name_of_key(key)}]", item) for key, item in items if name_of_key(key))
         elif kind in (list, tuple):

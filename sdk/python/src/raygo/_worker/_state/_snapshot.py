@@ -14,6 +14,7 @@ import time
 from typing import Any
 
 from raygo._objects._refs import ObjectRef
+from raygo._protocol._dicts import DICTS
 from raygo._worker._state import _losses, _manifest, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._losses import Loss, Losses
@@ -183,7 +184,7 @@ class State:
 
 def _parts(value: Any) -> list[tuple[str, Any]]:
     """List what is pickled of a value, each with the expression that selects it."""
-    if isinstance(value, dict):
+    if isinstance(value, DICTS):
         return [(f"[{key!r}]", item) for key, item in value.items()]
     if isinstance(value, (list, tuple)):
         return [(f"[{index}]", item) for index, item in enumerate(value)]
