@@ -40,10 +40,11 @@ class TooLarge(ValueError):
 class _Entry(zipfile.ZipInfo):
     def _encodeFilenameFlags(self) -> tuple[bytes, int]:
         """Write the bytes that the name has on the disk. zipfile itself fails on those that are not UTF-8."""
+        flags = self.flag_bits & ~UTF8_FLAG  # The newest Pythons set it for every name.
         try:
-            return self.filename.encode(), self.flag_bits | (0 if self.filename.isascii() else UTF8_FLAG)
+            return self.filename.encode(), flags | (0 if self.filename.isascii() else UTF8_FLAG)
         except UnicodeEncodeError:
-            return os.fsencode(self.filename), self.flag_bits
+            return os.fsencode(self.filename), flags
 
 
 class Bundle(zipfile.ZipFile):
