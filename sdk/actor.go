@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -128,7 +129,7 @@ func request(name string, r *shared.Request) *callOptions {
 
 // metaOf returns the tag that names a state's Go type in an actor's options. GetActor compares it,
 // so that a handle of another type is never made.
-func metaOf(state reflect.Type) []byte { return []byte("go:" + state.String()) }
+func metaOf(state reflect.Type) []byte { return []byte("go:" + govalue.NameOf(state)) }
 
 // awaitActor waits for the owner's answer about a name, and returns the handle in it.
 func awaitActor(ctx context.Context, answer *handle, state reflect.Type) (*handle, error) {

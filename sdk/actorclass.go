@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sdk/internal/govalue"
 )
 
 // role is what a registered function is for.
@@ -65,7 +66,7 @@ func (f *function) shortName() (string, error) {
 }
 
 // className is what lists call an actor with that state.
-func className(state reflect.Type) string { return strings.TrimLeft(state.String(), "*") }
+func className(state reflect.Type) string { return strings.TrimLeft(govalue.NameOf(state), "*") }
 
 // defaults changes a task's default options into those of the function's role.
 func (f *function) defaults(o *shared.Options) {

@@ -105,7 +105,7 @@ func typeName(t reflect.Type) string {
 	if t.Kind() == reflect.Pointer {
 		return "*" + typeName(t.Elem())
 	}
-	return t.PkgPath() + "." + t.Name()
+	return t.PkgPath() + "." + govalue.StableArguments(t.Name())
 }
 
 // causeNames returns the registered names of errs, for RetryOn.

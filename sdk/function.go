@@ -122,7 +122,7 @@ func instanceOf(state, result reflect.Type, params []reflect.Type) string {
 	var names []string
 	for _, t := range slices.Concat([]reflect.Type{state}, params, []reflect.Type{result}) {
 		if t != nil {
-			names = append(names, t.String())
+			names = append(names, govalue.NameOf(t))
 		}
 	}
 	list := strings.Join(names, ",")
@@ -170,9 +170,9 @@ func shortName(full string) (string, error) {
 			"register a package-level function and pass the receiver as an argument", path,
 			strings.TrimSuffix(last, "-fm"))
 	case strings.Contains(strings.TrimSuffix(rest, genericSuffix), "."):
-		return "", fmt.Errorf("%s is a function literal, a closure or an instance made inside generic code: "+
-			"workers find functions by name, so register a named package-level function and pass what it needs as "+
-			"arguments", full)
+		return "", fmt.Errorf("%s is a function literal, a closure, a generic method or an instance made inside "+
+			"generic code: workers find functions by name, so register a named package-level function and pass what "+
+			"it needs as arguments", full)
 	}
 	return pkg + "." + rest, nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+
+	"github.com/raygo/raygo/sdk/internal/govalue"
 )
 
 // signatureOf hashes the structure of a function's parameters and results, to detect builds that
@@ -27,7 +29,7 @@ func outline(b *strings.Builder, t reflect.Type, depth int) {
 	switch kind := t.Kind(); {
 	case depth == 0:
 	case t == typeTime || isLinked(t) || encodesItself(t):
-		b.WriteString(t.String())
+		b.WriteString(govalue.NameOf(t))
 	case isTuple(t) || isShared(t):
 		for f := range t.Fields() {
 			outline(b, f.Type, depth-1)
@@ -66,7 +68,7 @@ func describe(b *strings.Builder, t reflect.Type, above []reflect.Type) {
 	case t == typeTime:
 		b.WriteString("time")
 	case isLinked(t) || encodesItself(t):
-		b.WriteString(t.String())
+		b.WriteString(govalue.NameOf(t))
 	case t.Kind() == reflect.Pointer:
 		b.WriteByte('*')
 		describe(b, t.Elem(), above)

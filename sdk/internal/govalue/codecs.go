@@ -226,7 +226,7 @@ func showsContainer(t reflect.Type, seen map[reflect.Type]bool) bool {
 }
 
 func (plan *Plan) useCodec(c *codec) {
-	plan.name, plan.beyondCBOR = c.name+" "+plan.typ.Name(), !c.asInCBOR
+	plan.name, plan.beyondCBOR = c.name+" "+StableArguments(plan.typ.Name()), !c.asInCBOR
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
 	// The mutex in a protobuf message only keeps it from being copied.

@@ -42,7 +42,7 @@ func init() {
 	// These get no plan yet, so that a program can still give them a codec.
 	enroll(reflect.TypeFor[error](), "error")
 	for _, v := range standardTypes {
-		enroll(reflect.TypeOf(v), reflect.TypeOf(v).String())
+		enroll(reflect.TypeOf(v), NameOf(reflect.TypeOf(v)))
 	}
 }
 
@@ -59,7 +59,7 @@ func Register(t reflect.Type) error {
 		if isKnown || !needsName {
 			continue
 		}
-		enroll(t, fmt.Sprintf("%s %x", t, hashWithPackage(part)))
+		enroll(t, fmt.Sprintf("%s %x", NameOf(t), hashWithPackage(part)))
 		if IsLink(t) && strings.HasPrefix(t.Name(), "Ref[") { // Its first field is a [0]*T.
 			_ = Register(t.Field(0).Type.Elem().Elem()) // If that cannot be sent, its Put or its task says so.
 		}
