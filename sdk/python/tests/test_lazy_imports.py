@@ -1,9 +1,14 @@
-"""Tasks and actors use names that their script has imported lazily."""
+"""Tasks and actors use names that their script or their modules have imported lazily."""
 
 import sys
 
 import pytest
 from peers import run, write
+from test_cache import Project
+
+from raygo._env import _own
+
+pytestmark = pytest.mark.skipif(sys.version_info < (3, 15), reason="lazy imports came with Python 3.15")
 
 SCRIPT = """
     import raygo
@@ -33,7 +38,73 @@ SCRIPT = """
 """
 
 
-@pytest.mark.skipif(sys.version_info < (3, 15), reason="lazy imports came with Python 3.15")
 def test_a_lazy_name_is_imported_or_fails_where_it_is_used(tmp_path):
     write(tmp_path, {"main.py": SCRIPT, "own.py": "VALUE = 7"})
     assert run(sys.executable, tmp_path / "main.py").stdout == '["a", "b", 7] 1/2\nTrue\nTrue\n'
+
+
+def test_the_cache_follows_a_module_s_lazy_imports(tmp_path):
+    project = Project(tmp_path)
+    library = """
+        lazy import json
+        lazy import absent
+        lazy import pkg.rates
+        lazy import pkg.names
+        lazy from fees import FEE
+        def title(): return pkg.names.TITLE
+        def price(): return json.dumps([pkg.rates.rate(), FEE]) or absent
+    """
+    script = "import lib\n%s\nprint(raygo.get(cached(lambda: ran('price') or lib.price()).remote()))"
+    write(tmp_path, {"lib.py": library, "pkg/__init__.py": "", "pkg/names.py": "TITLE = 'a'"})
+    for before in "", "lib.title()":
+        for rate, fee, calls in (1, 1, ["price"]), (1, 1, []), (22, 1, ["price"]), (22, 33, ["price"]):
+            write(tmp_path, {"pkg/rates.py": f"def rate(): return {rate}", "fees.py": f"FEE = {fee}"})
+            assert project.run(script % before) == calls
+            assert project.out == f"[{rate}, {fee}]\n"
+
+
+def test_a_checkpoint_has_the_variables_of_modules_that_are_imported_lazily(tmp_path):
+    counter = "N = 0\ndef add():\n    global N\n    N += 1\n    return N"
+    service = """
+        lazy from first import add
+        lazy import second as short
+        lazy import pkg.third
+        lazy import pkg.store
+        lazy from pkg.store import ITEMS, LOCK
+        class Actor:
+            def count(self):
+                with LOCK:
+                    ITEMS.append(0)
+                return add(), short.add(), pkg.third.add(), len(pkg.store.ITEMS)
+    """
+    script = """
+        import raygo, service
+        actor = raygo.remote(checkpoint=True)(service.Actor).remote()
+        for _ in range(3):
+            print(*raygo.get(actor.count.remote()))
+            raygo.kill(actor, no_restart=False)
+    """
+    write(tmp_path, dict.fromkeys(["first.py", "second.py", "pkg/third.py"], counter))
+    write(tmp_path, {"pkg/__init__.py": "", "pkg/store.py": "import threading\nITEMS, LOCK = [], threading.Lock()"})
+    write(tmp_path, {"service.py": service, "main.py": script})
+    done = run(sys.executable, tmp_path / "main.py")
+    assert done.stdout == "1 1 1 1\n2 2 2 2\n3 3 3 3\n"
+    assert "not saved" not in done.stderr
+
+
+def test_the_upload_has_a_folder_that_only_a_lazy_import_names(tmp_path):
+    write(tmp_path, {"lib.py": "lazy from helpers.num import g\nlazy import other.text"})
+    assert {"helpers", "other"} <= _own._imported_by(str(tmp_path / "lib.py"))
+
+
+def test_an_alias_may_name_a_missing_module(tmp_path):
+    script = """
+        import raygo
+        lazy from absent import Frame
+        type Rows = list[Frame]
+        @raygo.remote
+        def count(rows: Rows): return len(rows)
+        print(raygo.get(count.remote([0])))
+    """
+    write(tmp_path, {"main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "1\n"

@@ -8,13 +8,14 @@ from peers import run, write
 pytestmark = pytest.mark.skipif(sys.version_info < (3, 15), reason="sentinel came with Python 3.15")
 
 SCRIPT = """
-    import lib, raygo
+    import pickle, lib, raygo
     STOP = sentinel("STOP", repr="<stop>")
     class Queue:
         EMPTY = sentinel("Queue.EMPTY")
 
     @raygo.remote
     def task(value=STOP):
+        assert pickle.loads(pickle.dumps(STOP)) is STOP
         return value is STOP, value is Queue.EMPTY, value is lib.MISSING, repr(value), value
 
     @raygo.remote(checkpoint=True)

@@ -24,7 +24,7 @@ from raygo._calls import _enums, _hints, _own_code, _top_level
 from raygo._calls._fingerprint import IncomparableError, Walk, at_names
 from raygo._calls._own_code import ABSENT
 from raygo._env import _search
-from raygo._objects import _reducers, _values
+from raygo._objects import _lazy_imports, _reducers, _values
 from raygo._objects._refs import ObjectRef
 from raygo._protocol import _wire
 from raygo._protocol._dicts import DICTS
@@ -164,6 +164,19 @@ class Reach(Walk):
             return super()._of_module(module)
         return self._add(module.__name__, lambda: self._all_globals(vars(module)))
 
+    def _of_lazy_import(self, statement: _own_code.Import) -> bytes:
+        """One that this process has not used yet counts as an import inside a function does."""
+        self._import(statement, None)
+        if not statement.names:  # A later `lazy import a.c` takes the name `a` from `lazy import a.b`.
+            top = statement.module.partition(".")[0]
+            self._import(_own_code.Import(top, ()), None)
+            self._pending_in(top)
+        return super()._of_lazy_import(statement)
+
+    def _pending_in(self, package: str) -> None:
+        for module in _lazy_imports.pending_in(package):
+            self._import(_own_code.Import(module, ()), None)
+
     def _is_followed_module(self, module: types.ModuleType) -> bool:
         if vars(module).get("__file__") is None and "__path__" in vars(module):  # a folder without __init__.py
             return _own_code.find_own(module.__name__) is not None
@@ -245,6 +258,7 @@ class Reach(Walk):
         names = sorted(name for name in scope if not name.endswith("__") or name in special)
         for name in names:
             self._global(scope, (name,))
+        self._pending_in(module)
         return names
 
     def _global(self, scope: Mapping[str, Any], chain: tuple[str, ...]) -> None:

@@ -26,7 +26,7 @@ from collections.abc import Callable, Iterable, Set
 from typing import Any
 
 from raygo._calls import _hints, _own_code
-from raygo._objects import _random, _reducers, _repeatable, _values
+from raygo._objects import _lazy_imports, _random, _reducers, _repeatable, _values
 from raygo._objects._refs import ObjectRef
 
 _FLAT = _values.SCALARS | {complex}
@@ -251,6 +251,9 @@ class Walk:
     def _of_module(self, module: types.ModuleType) -> bytes:
         return self._ordered("module", [module.__name__.encode()])
 
+    def _of_lazy_import(self, statement: _own_code.Import) -> bytes:
+        return self._ordered("lazy import", [ascii(tuple(statement)).encode()])
+
     def _text(self, text: str) -> str:
         if len(text) <= MAX_TEXT and not self._tables:
             self.texts.add(text)
@@ -261,6 +264,8 @@ class Walk:
         module = str(cls.__module__)  # Cython's functions have a descriptor there.
         if cls is types.CellType:
             return self._ordered("cell", [_own_code.contents(value)])
+        if cls is _lazy_imports.TYPE:
+            return self._of_lazy_import(_own_code.Import(*_lazy_imports.statement_of(value)))
         if cls is type(os.environ):
             self.words.add("environ")
         if _is_service(value):

@@ -24,7 +24,9 @@ from raygo._env._ignore import Patterns
 MAX_DATA_FILE = 1 << 20
 
 _CODE = (".py", ".pyc", ".so")
-_IMPORT = re.compile(rb"(?m)(?:^|[:;])[ \t]*(?:from[ \t]+([\w.]+)[ \t]+)?import\b[ \t]*(\([^)]*\)|[^\n;#]*)")
+_IMPORT = re.compile(
+    rb"(?m)(?:^|[:;])[ \t]*(?:lazy[ \t]+)?(?:from[ \t]+([\w.]+)[ \t]+)?import\b[ \t]*(\([^)]*\)|[^\n;#]*)"
+)
 
 
 class Source(NamedTuple):

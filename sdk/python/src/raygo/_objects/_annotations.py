@@ -49,7 +49,7 @@ def reduce_alias(alias: Any) -> Any:
     """Reduce what a `type` statement made. Its value is filled in afterwards, since it may name the alias."""
     try:
         value = alias.__value__
-    except NameError:
+    except (NameError, ImportError):  # the second is of a lazy import
         value = Any
     cell: list[object] = []
     stars = {"TypeVarTuple": "*", "ParamSpec": "**"}

@@ -1,4 +1,4 @@
-"""Pickles the names that `lazy import` binds, from Python 3.15 on."""
+"""Reads and pickles the names that `lazy import` binds, from Python 3.15 on."""
 
 from __future__ import annotations
 
@@ -33,22 +33,41 @@ def _words_of(code: types.CodeType) -> set[str]:
     return set(code.co_names).union(*inner)
 
 
+def pending_in(package: str, words: set[str] | None = None) -> list[str]:
+    """List the modules of a package that are imported on first use, or only those whose names consist of `words`.
+
+    After `lazy import a.b`, the use of `a` leaves `a.b` for later, and no global tells of that. The list also has the
+    names of `lazy from`, which may be no modules.
+    """
+    below = (name for name in list(getattr(sys, "lazy_modules", ())) if name.startswith(f"{package}."))
+    return sorted(
+        name
+        for name in below
+        if name not in sys.modules and (words is None or words.issuperset(name[len(package) + 1 :].split(".")))
+    )
+
+
 def _import_submodules(package: str, words: set[str]) -> None:
-    """After `lazy import a.b`, the use of `a` leaves `a.b` for later, and only this process knows of that."""
-    for module in list(getattr(sys, "lazy_modules", ())):
-        rest = module.removeprefix(package + ".")
-        if rest != module and words.issuperset(rest.split(".")):
-            with contextlib.suppress(ImportError):  # the names of `lazy from` are listed too
-                importlib.import_module(module)
+    for module in pending_in(package, words):
+        with contextlib.suppress(ImportError):
+            importlib.import_module(module)
 
 
-def reduce(lazy: Any) -> tuple[Any, ...]:
-    """Reduce a lazy import to its statement. The type has no attributes that tell it."""
+def statement_of(lazy: Any) -> tuple[str, tuple[str, ...]]:
+    """Return the module of a lazy import, and the name that it takes from that, if any. No attribute tells them."""
     path = repr(lazy).split("'")[1]
     module, _, last = path.rpartition(".")
     if module and any(type(held) is str and held == last for held in gc.get_referents(lazy)):
-        return _import, (f"lazy from {module} import {last}", last)
-    return _import, (f"lazy import {path}", path.partition(".")[0])
+        return module, (last,)
+    return path, ()
+
+
+def reduce(lazy: Any) -> tuple[Any, ...]:
+    """Reduce a lazy import to its statement."""
+    module, names = statement_of(lazy)
+    if names:
+        return _import, (f"lazy from {module} import {names[0]}", names[0])
+    return _import, (f"lazy import {module}", module.partition(".")[0])
 
 
 def _import(statement: str, name: str) -> object:

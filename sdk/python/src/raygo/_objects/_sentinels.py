@@ -12,13 +12,13 @@ from typing import Any
 
 TYPE: Any = getattr(builtins, "sentinel", None)
 
-_copies: dict[tuple[str, str], object] = {}  # by module and name
+copies: dict[tuple[str, str], object] = {}  # by module and name
 
 
 def reduce(sentinel: Any) -> Any:
     """Leave one that its name does not lead to to pickle, which refuses it: it could not be told from its namesakes."""
     place = sentinel.__module__, sentinel.__name__
-    if sentinel is not _defined(*place) and sentinel is not _copies.get(place):
+    if sentinel is not _defined(*place) and sentinel is not copies.get(place):
         return NotImplemented
     return _find, (*place, repr(sentinel))
 
@@ -36,4 +36,4 @@ def _find(module: str, name: str, text: str) -> object:
         return defined
     copy = TYPE(name, repr=text)
     copy.__module__ = module
-    return _copies.setdefault((module, name), copy)
+    return copies.setdefault((module, name), copy)

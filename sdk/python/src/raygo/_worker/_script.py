@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping
 from types import FunctionType
 from typing import Any
 
-from raygo._objects import _reducers
+from raygo._objects import _reducers, _sentinels
 
 # A process that one of these starts has neither the script nor its functions. A pool would wait for it for ever.
 _UNFORKED = {"multiprocessing.popen_spawn_posix", "multiprocessing.popen_forkserver"}
@@ -33,6 +33,7 @@ def install() -> None:
 def _find(name: str) -> Any:
     if not name.startswith("__") and _UNFORKED.isdisjoint(sys.modules):
         found = _reducers.received.get(f"__main__.{name}") or _in_sight().get(name) or _at_fork.get(name)
+        found = found or _sentinels.copies.get(("__main__", name))
         if found:
             return found
     raise AttributeError(f"module '__main__' has no attribute {name!r}")

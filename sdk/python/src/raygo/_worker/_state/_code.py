@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
+import importlib
 import itertools
 import operator
 import pkgutil
@@ -20,7 +21,8 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, find_own, is_attribute, is_own
+from raygo._objects import _lazy_imports
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
 from raygo._protocol._dicts import DICTS
@@ -154,6 +156,7 @@ class Code:
             if not self._queue:
                 for module in self._modules:
                     self._add_names(module, self.words)
+                    self._queue_modules(_lazy_imports.pending_in(str(module.names.get("__name__")), self.words))
             if not self._queue:
                 self._queue, self._deferred = self._deferred, self._queue
             if not self._queue:
@@ -175,6 +178,8 @@ class Code:
         elif kind is ModuleType:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
+        elif kind is _lazy_imports.TYPE:
+            self._visit_lazy_import(value)
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
@@ -250,8 +255,25 @@ class Code:
         for name in sorted(names & scope.known):
             if _is_variable(scope, name):
                 self._variable(scope, name)
-            elif type(scope.names.get(name)) is ModuleType and id(scope.names[name]) not in self._seen:
-                self._queue.append(("", scope.names[name]))
+            elif type(scope.names.get(name)) in (ModuleType, _lazy_imports.TYPE):
+                self._queue_unseen(scope.names[name])
+
+    def _queue_unseen(self, value: object) -> None:
+        if id(value) not in self._seen:
+            self._queue.append(("", value))
+
+    def _visit_lazy_import(self, lazy: object) -> None:
+        """Watch a name in the module that it comes from. Its first use here is no change by the actor."""
+        module, names = _lazy_imports.statement_of(lazy)
+        self.words.update(names)
+        self._queue_modules([module.partition(".")[0], module])
+
+    def _queue_modules(self, names: list[str]) -> None:
+        """Import the user's modules now, since a call could change their variables before those are watched."""
+        for name in names:
+            with contextlib.suppress(Exception):  # The actor gets the error if it ever uses the module.
+                if name.partition(".")[0] == self._package or find_own(name):
+                    self._queue_unseen(importlib.import_module(name))
 
     def _variable(self, scope: Scope, name: str) -> Variable:
         label = f"{scope.label}.{name}"
@@ -279,7 +301,8 @@ def name_of_key(key: Any) -> str:
 
 def _is_variable(scope: Scope, name: str) -> bool:
     value = scope.names.get(name)
-    if issubclass(type(value), ModuleType) and name in scope.known:
+    is_import = issubclass(type(value), ModuleType) or type(value) is _lazy_imports.TYPE
+    if is_import and name in scope.known:
         return False
     return is_attribute(name, value if scope.kind == "class attribute" else None)
 
