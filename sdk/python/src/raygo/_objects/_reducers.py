@@ -5,8 +5,10 @@ No library is imported here: a value of one exists only where the library is loa
 
 from __future__ import annotations
 
+import ast
 import contextvars
 import functools
+import itertools
 import pickle
 import sys
 import weakref
@@ -45,6 +47,8 @@ def reducer_of(cls: type) -> Reducer | None:
         return _exception
     if cls is _lazy_imports.TYPE:
         return _lazy_imports.reduce
+    if cls is itertools.count and sys.version_info >= (3, 14):
+        return _count
     if cls is _sentinels.TYPE:
         return lambda sentinel: NotImplemented if has_name(sentinel) else _sentinels.reduce(sentinel)
     if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
@@ -77,6 +81,14 @@ def _exception(error: BaseException) -> Any:
     if has_own_rule(error) or not isinstance(type(error).__init__, FunctionType):
         return NotImplemented
     return _blank, (type(error), _members(error)), _state(error), None, None, _fill
+
+
+def _count(count: Any) -> Any:
+    # Python 3.14 no longer pickles one, and only its text has its state, as in "count(7, 2)".
+    try:
+        return itertools.count, ast.literal_eval(repr(count).removeprefix("count").removesuffix(")") + ",)")
+    except (SyntaxError, ValueError):  # It counts in fractions or the like.
+        return NotImplemented
 
 
 def _alias(alias: Any) -> Any:
