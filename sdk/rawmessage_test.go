@@ -14,7 +14,6 @@ type rawBox[T any] struct{ V T }
 
 func (b rawBox[T]) MarshalBinary() ([]byte, error)  { return json.Marshal(b.V) }
 func (b *rawBox[T]) UnmarshalBinary(p []byte) error { return json.Unmarshal(p, &b.V) }
-func (rawBox[T]) Error() string                     { return "raw" }
 
 // The wanted texts are those of 0.6.0, built with Go 1.26.
 func TestRawMessageHasTheNamesOfEarlierBuilds(t *testing.T) {

@@ -10,7 +10,6 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
-import importlib
 import itertools
 import operator
 import pkgutil
@@ -21,11 +20,9 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, find_own, is_attribute, is_own
-from raygo._objects import _lazy_imports
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
-from raygo._protocol._dicts import DICTS
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
 MAX_ITEMS = 64  # of a container in which code and markers are looked for
@@ -156,7 +153,6 @@ class Code:
             if not self._queue:
                 for module in self._modules:
                     self._add_names(module, self.words)
-                    self._queue_modules(_lazy_imports.pending_in(str(module.names.get("__name__")), self.words))
             if not self._queue:
                 self._queue, self._deferred = self._deferred, self._queue
             if not self._queue:
@@ -178,13 +174,11 @@ class Code:
         elif kind is ModuleType:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
-        elif kind is _lazy_imports.TYPE:
-            self._visit_lazy_import(value)
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
             self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:MAX_ITEMS]))
-        elif kind in DICTS:
+        elif kind is dict:
             for key, item in itertools.islice(value.items(), MAX_ITEMS):
                 if name := name_of_key(key):
                     (self._queue if type(key) in SCALARS else self._deferred).append((f"{path}[{name}]", item))
@@ -255,25 +249,8 @@ class Code:
         for name in sorted(names & scope.known):
             if _is_variable(scope, name):
                 self._variable(scope, name)
-            elif type(scope.names.get(name)) in (ModuleType, _lazy_imports.TYPE):
-                self._queue_unseen(scope.names[name])
-
-    def _queue_unseen(self, value: object) -> None:
-        if id(value) not in self._seen:
-            self._queue.append(("", value))
-
-    def _visit_lazy_import(self, lazy: object) -> None:
-        """Watch a name in the module that it comes from. Its first use here is no change by the actor."""
-        module, names = _lazy_imports.statement_of(lazy)
-        self.words.update(names)
-        self._queue_modules([module.partition(".")[0], module])
-
-    def _queue_modules(self, names: list[str]) -> None:
-        """Import the user's modules now, since a call could change their variables before those are watched."""
-        for name in names:
-            with contextlib.suppress(Exception):  # The actor gets the error if it ever uses the module.
-                if name.partition(".")[0] == self._package or find_own(name):
-                    self._queue_unseen(importlib.import_module(name))
+            elif type(scope.names.get(name)) is ModuleType and id(scope.names[name]) not in self._seen:
+                self._queue.append(("", scope.names[name]))
 
     def _variable(self, scope: Scope, name: str) -> Variable:
         label = f"{scope.label}.{name}"
@@ -301,8 +278,7 @@ def name_of_key(key: Any) -> str:
 
 def _is_variable(scope: Scope, name: str) -> bool:
     value = scope.names.get(name)
-    is_import = issubclass(type(value), ModuleType) or type(value) is _lazy_imports.TYPE
-    if is_import and name in scope.known:
+    if issubclass(type(value), ModuleType) and name in scope.known:
         return False
     return is_attribute(name, value if scope.kind == "class attribute" else None)
 
