@@ -51,16 +51,26 @@ def test_the_cache_follows_a_module_s_lazy_imports(tmp_path):
         lazy import pkg.rates
         lazy import pkg.names
         lazy from fees import FEE
+        lazy import app
         def title(): return pkg.names.TITLE
-        def price(): return json.dumps([pkg.rates.rate(), FEE]) or absent
+        def price(): return json.dumps([pkg.rates.rate(), FEE, app.tax.TAX]) or absent
     """
     script = "import lib\n%s\nprint(raygo.get(cached(lambda: ran('price') or lib.price()).remote()))"
     write(tmp_path, {"lib.py": library, "pkg/__init__.py": "", "pkg/names.py": "TITLE = 'a'"})
-    for before in "", "lib.title()":
-        for rate, fee, calls in (1, 1, ["price"]), (1, 1, []), (22, 1, ["price"]), (22, 33, ["price"]):
+    write(tmp_path, {"app/__init__.py": "lazy from . import tax"})
+    steps = [
+        (1, 1, 1, ["price"]),
+        (1, 1, 1, []),
+        (22, 1, 1, ["price"]),
+        (22, 33, 1, ["price"]),
+        (22, 33, 44, ["price"]),
+    ]
+    for before in "", "lib.title(), lib.app":
+        for rate, fee, tax, calls in steps:
+            write(tmp_path, {"app/tax.py": f"TAX = {tax}"})
             write(tmp_path, {"pkg/rates.py": f"def rate(): return {rate}", "fees.py": f"FEE = {fee}"})
             assert project.run(script % before) == calls
-            assert project.out == f"[{rate}, {fee}]\n"
+            assert project.out == f"[{rate}, {fee}, {tax}]\n"
 
 
 def test_a_checkpoint_has_the_variables_of_modules_that_are_imported_lazily(tmp_path):
@@ -70,26 +80,54 @@ def test_a_checkpoint_has_the_variables_of_modules_that_are_imported_lazily(tmp_
         lazy import second as short
         lazy import pkg.third
         lazy import pkg.store
-        lazy from pkg.store import ITEMS, LOCK
+        lazy from pkg.store import ITEMS, LOCK, TOTAL
         class Actor:
             def count(self):
+                global TOTAL
                 with LOCK:
                     ITEMS.append(0)
-                return add(), short.add(), pkg.third.add(), len(pkg.store.ITEMS)
+                TOTAL += 1
+                return add(), short.add(), pkg.third.add(), len(pkg.store.ITEMS), TOTAL
     """
     script = """
         import raygo, service
         actor = raygo.remote(checkpoint=True)(service.Actor).remote()
+        actor.count.remote()
         for _ in range(3):
             print(*raygo.get(actor.count.remote()))
             raygo.kill(actor, no_restart=False)
     """
     write(tmp_path, dict.fromkeys(["first.py", "second.py", "pkg/third.py"], counter))
-    write(tmp_path, {"pkg/__init__.py": "", "pkg/store.py": "import threading\nITEMS, LOCK = [], threading.Lock()"})
+    write(
+        tmp_path,
+        {"pkg/__init__.py": "", "pkg/store.py": "import threading\nITEMS, LOCK = [], threading.Lock()\nTOTAL = 0"},
+    )
     write(tmp_path, {"service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "1 1 1 1\n2 2 2 2\n3 3 3 3\n"
+    assert done.stdout == "2 2 2 2 2\n3 3 3 3 3\n4 4 4 4 4\n"
     assert "not saved" not in done.stderr
+
+
+def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):
+    service = """
+        import os, text
+        lazy import device, plots
+        class Actor:
+            def __init__(self): os.environ["DEVICE"] = "gpu1"
+            def ask(self): return text.clean(f" {device.NAME} ") or plots
+    """
+    script = """
+        import raygo, service, text
+        print(raygo.get(raygo.remote(lambda: text.clean(" a ")).remote()), text.clean(" b "))
+        actor = raygo.remote(checkpoint=True)(service.Actor).remote()
+        for _ in range(2):
+            print(raygo.get(actor.ask.remote()))
+            raygo.kill(actor, no_restart=False)
+    """
+    write(tmp_path, {"text/__init__.py": "lazy from .clean import clean", "text/clean.py": "clean = str.strip"})
+    write(tmp_path, {"device.py": "import os\nNAME = os.environ.get('DEVICE')", "plots.py": "raise SystemExit"})
+    write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "a b\ngpu1\ngpu1\n"
 
 
 def test_the_upload_has_a_folder_that_only_a_lazy_import_names(tmp_path):

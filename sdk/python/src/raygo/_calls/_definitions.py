@@ -167,6 +167,8 @@ class Reach(Walk):
     def _of_lazy_import(self, statement: _own_code.Import) -> bytes:
         """One that this process has not used yet counts as an import inside a function does."""
         self._import(statement, None)
+        for name in statement.names:  # After `lazy from . import b`, the package has only this import under `b`.
+            self._import(_own_code.Import(f"{statement.module}.{name}", ()), None)
         if not statement.names:  # A later `lazy import a.c` takes the name `a` from `lazy import a.b`.
             top = statement.module.partition(".")[0]
             self._import(_own_code.Import(top, ()), None)

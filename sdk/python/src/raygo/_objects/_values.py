@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import dataclasses
 import io
+import itertools
 import pickle
 import struct
 import sys
@@ -64,7 +65,11 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if _lazy_imports.TYPE:
             _lazy_imports.resolve_for(function)
         lazy = getattr(function, "__annotate__", None)
-        return super()._dynamic_function_reduce(_annotations.evaluated(function) if lazy else function)
+        reduced = super()._dynamic_function_reduce(_annotations.evaluated(function) if lazy else function)
+        if _lazy_imports.TYPE:
+            submodules = reduced[2][1].get("_cloudpickle_submodules", [])
+            submodules[:] = itertools.filterfalse(_lazy_imports.is_hidden, submodules)
+        return reduced
 
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""

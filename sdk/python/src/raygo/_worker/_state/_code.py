@@ -21,8 +21,10 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
+from raygo._objects import _lazy_imports
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
+from raygo._protocol._dicts import DICTS
 
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
 MAX_ITEMS = 64  # of a container in which code and markers are looked for
@@ -79,6 +81,7 @@ class Code:
         self._walk(cls)
         # The labels of the first walk. A later one also meets what the actor has made, which a restore would not find.
         self.loaded = dict(self.labels)
+        self._seen_first = set(self._seen)
 
     def is_own(self, module: object) -> bool:
         """Say whether the module of this name is the user's: not installed, or of the package of the actor's class."""
@@ -107,10 +110,12 @@ class Code:
     def add_late(self, name: str) -> None:
         """Walk a module or a class that the actor's class did not lead to, unless it cannot be imported."""
         try:
+            _lazy_imports.import_module(name.partition(":")[0])
             root = pkgutil.resolve_name(name)
         except (ImportError, AttributeError, ValueError):
             return
-        if id(root) not in self._seen:
+        # A package that was walked late leads to its modules here, but importing it may not bring them back.
+        if id(root) not in self._seen_first and name not in self.late:
             self.late.append(name)
             self._walk(root)
 
@@ -118,12 +123,11 @@ class Code:
         """Walk the user's modules that functions have imported since the last look."""
         if len(sys.modules) == len(self._imported):
             return
-        names = set(sys.modules.copy())
-        for name in sorted(names - self._imported):
+        known, self._imported = self._imported, set(sys.modules.copy())
+        for name in sorted(self._imported - known):
             is_named = name in self.words or name.rpartition(".")[2] in self.words
             if is_named and self.is_own(name):
                 self.add_late(f"{name}:")
-        self._imported = names
 
     def has_new_names(self) -> bool:
         """Say cheaply whether `add_new_names` may find any."""
@@ -174,11 +178,13 @@ class Code:
         elif kind is ModuleType:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
+        elif kind is _lazy_imports.TYPE:
+            self._visit_lazy_import(value)
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
             self._queue += ((f"{path}[{index}]", item) for index, item in enumerate(value[:MAX_ITEMS]))
-        elif kind is dict:
+        elif kind in DICTS:
             for key, item in itertools.islice(value.items(), MAX_ITEMS):
                 if name := name_of_key(key):
                     (self._queue if type(key) in SCALARS else self._deferred).append((f"{path}[{name}]", item))
@@ -188,6 +194,13 @@ class Code:
             self._label(path, value)
             self._queue.append((path, kind))
             self._queue += ((f"{path}.{name}", item) for name, item in vars(value).items())
+
+    def _visit_lazy_import(self, lazy: object) -> None:
+        """Leave its module to `add_imported`, as for an import in a function. Importing it now could do harm."""
+        module, names = _lazy_imports.statement_of(lazy)
+        modules = {module, module.partition(".")[0], *(f"{module}.{name}" for name in names)}
+        self.words.update(modules, names)
+        self._imported -= modules  # It may have been passed over.
 
     def _visit_class(self, cls: type) -> None:
         if not self.is_own(cls.__module__):
@@ -256,6 +269,8 @@ class Code:
         label = f"{scope.label}.{name}"
         if label not in self.variables:
             read = functools.partial(scope.names.get, name, ABSENT)
+            if type(read()) is _lazy_imports.TYPE:
+                read = functools.partial(_unless_imported, read, read())
             self._add(Variable(label, scope.kind, read, functools.partial(scope.assign, name)))
         return self.variables[label]
 
@@ -274,6 +289,12 @@ def name_of_key(key: Any) -> str:
         return str(key.__qualname__)
     parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
     return ", ".join(parts) + "," if all(parts) else ""
+
+
+def _unless_imported(read: Callable[[], Any], lazy: object) -> Any:
+    """Read a global that began as a lazy import. Its first use is no change, so it then still reads as that import."""
+    value = read()
+    return lazy if value is lazy or _lazy_imports.gives(lazy, value) else value
 
 
 def _is_variable(scope: Scope, name: str) -> bool:
