@@ -106,6 +106,7 @@ def test_a_checkpoint_has_the_variables_of_modules_that_are_imported_lazily(tmp_
     done = run(sys.executable, tmp_path / "main.py")
     assert done.stdout == "2 2 2 2 2\n3 3 3 3 3\n4 4 4 4 4\n"
     assert "not saved" not in done.stderr
+    assert done.stderr.count("has just imported pkg.store.ITEMS lazily") == 1
 
 
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):

@@ -66,6 +66,8 @@ class Code:
         self.words: set[str] = set()
         # The importable modules and classes that were found after the first walk, as `pkgutil.resolve_name` takes them.
         self.late: list[str] = []
+        # The labels of the globals that a `lazy from` takes, in the modules that define them.
+        self.lazily_taken: set[str] = set()
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
         self._namespaces: list[Mapping[str, Any]] = []
@@ -130,8 +132,8 @@ class Code:
                 self.add_late(f"{name}:")
 
     def has_new_names(self) -> bool:
-        """Say cheaply whether `add_new_names` may find any."""
-        return sum(map(len, self._namespaces)) != self._name_count
+        """Say cheaply whether `add_new_names` or `add_imported` may find any."""
+        return len(sys.modules) != len(self._imported) or sum(map(len, self._namespaces)) != self._name_count
 
     def add_new_names(self) -> None:
         """Make variables of the names that the actor has added to the scopes."""
@@ -198,7 +200,9 @@ class Code:
     def _visit_lazy_import(self, lazy: object) -> None:
         """Leave its module to `add_imported`, as for an import in a function. Importing it now could do harm."""
         module, names = _lazy_imports.statement_of(lazy)
-        modules = {module, module.partition(".")[0], *(f"{module}.{name}" for name in names)}
+        taken = {f"{module}.{name}" for name in names}
+        modules = {module, module.partition(".")[0], *taken}
+        self.lazily_taken |= taken
         self.words.update(modules, names)
         self._imported -= modules  # It may have been passed over.
 

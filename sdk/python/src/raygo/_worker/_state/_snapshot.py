@@ -128,6 +128,7 @@ class State:
         began = time.thread_time()
         self._code.add_new_names()
         self._code.add_imported()
+        self._variables.warn_of_late()
         self._variables.watch_new()
         fields = _losses.fields(instance)
         shared = self._variables.mutable_values() & fields.keys()
