@@ -73,49 +73,36 @@ def test_the_cache_follows_a_module_s_lazy_imports(tmp_path):
             assert project.out == f"[{rate}, {fee}, {tax}]\n"
 
 
-def test_a_checkpoint_has_the_variables_of_modules_that_are_imported_lazily(tmp_path):
-    counter = "N = 0\ndef add():\n    global N\n    N += 1\n    return N"
+def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_name(tmp_path):
     service = """
-        lazy from first import add
-        lazy import second as short
-        lazy import pkg.third
-        lazy import pkg.store
-        lazy from pkg.store import ITEMS, LOCK, TOTAL
+        lazy import fractions
+        lazy from store import TOTAL
         class Actor:
             def count(self):
                 global TOTAL
-                with LOCK:
-                    ITEMS.append(0)
                 TOTAL += 1
-                return add(), short.add(), pkg.third.add(), len(pkg.store.ITEMS), TOTAL
+                return fractions.Fraction(TOTAL)
     """
     script = """
         import raygo, service
         actor = raygo.remote(checkpoint=True)(service.Actor).remote()
-        actor.count.remote()
-        for _ in range(3):
-            print(*raygo.get(actor.count.remote()))
+        for _ in range(2):
+            print(raygo.get(actor.count.remote()))
             raygo.kill(actor, no_restart=False)
     """
-    write(tmp_path, dict.fromkeys(["first.py", "second.py", "pkg/third.py"], counter))
-    write(
-        tmp_path,
-        {"pkg/__init__.py": "", "pkg/store.py": "import threading\nITEMS, LOCK = [], threading.Lock()\nTOTAL = 0"},
-    )
-    write(tmp_path, {"service.py": service, "main.py": script})
+    write(tmp_path, {"store.py": "TOTAL = 0", "service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "2 2 2 2 2\n3 3 3 3 3\n4 4 4 4 4\n"
-    assert "not saved" not in done.stderr
-    assert done.stderr.count("has just imported pkg.store.ITEMS lazily") == 1
+    assert done.stdout == "1\n2\n"
+    assert done.stderr.count("changes to the variables of store may be lost") == 1
 
 
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):
     service = """
-        import os, text
+        import os
         lazy import device, plots
         class Actor:
             def __init__(self): os.environ["DEVICE"] = "gpu1"
-            def ask(self): return text.clean(f" {device.NAME} ") or plots
+            def ask(self): return device.NAME or plots
     """
     script = """
         import raygo, service, text

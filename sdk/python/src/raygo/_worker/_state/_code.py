@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, find_own, is_attribute, is_own
 from raygo._objects import _lazy_imports
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
@@ -66,8 +66,9 @@ class Code:
         self.words: set[str] = set()
         # The importable modules and classes that were found after the first walk, as `pkgutil.resolve_name` takes them.
         self.late: list[str] = []
-        # The labels of the globals that a `lazy from` takes, in the modules that define them.
-        self.lazily_taken: set[str] = set()
+        # The user's modules behind lazy imports. They are not followed: importing one early would change the program.
+        self.lazy_modules: set[str] = set()
+        self.unassigned: list[str] = []  # the labels for which `assign` has found no place
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
         self._namespaces: list[Mapping[str, Any]] = []
@@ -83,7 +84,6 @@ class Code:
         self._walk(cls)
         # The labels of the first walk. A later one also meets what the actor has made, which a restore would not find.
         self.loaded = dict(self.labels)
-        self._seen_first = set(self._seen)
 
     def is_own(self, module: object) -> bool:
         """Say whether the module of this name is the user's: not installed, or of the package of the actor's class."""
@@ -112,12 +112,10 @@ class Code:
     def add_late(self, name: str) -> None:
         """Walk a module or a class that the actor's class did not lead to, unless it cannot be imported."""
         try:
-            _lazy_imports.import_module(name.partition(":")[0])
             root = pkgutil.resolve_name(name)
         except (ImportError, AttributeError, ValueError):
             return
-        # A package that was walked late leads to its modules here, but importing it may not bring them back.
-        if id(root) not in self._seen_first and name not in self.late:
+        if id(root) not in self._seen:
             self.late.append(name)
             self._walk(root)
 
@@ -125,15 +123,16 @@ class Code:
         """Walk the user's modules that functions have imported since the last look."""
         if len(sys.modules) == len(self._imported):
             return
-        known, self._imported = self._imported, set(sys.modules.copy())
-        for name in sorted(self._imported - known):
+        names = set(sys.modules.copy())
+        for name in sorted(names - self._imported):
             is_named = name in self.words or name.rpartition(".")[2] in self.words
             if is_named and self.is_own(name):
                 self.add_late(f"{name}:")
+        self._imported = names
 
     def has_new_names(self) -> bool:
-        """Say cheaply whether `add_new_names` or `add_imported` may find any."""
-        return len(sys.modules) != len(self._imported) or sum(map(len, self._namespaces)) != self._name_count
+        """Say cheaply whether `add_new_names` may find any."""
+        return sum(map(len, self._namespaces)) != self._name_count
 
     def add_new_names(self) -> None:
         """Make variables of the names that the actor has added to the scopes."""
@@ -146,12 +145,14 @@ class Code:
         self._queue.clear()  # the next incarnation would not find their values under any label
 
     def assign(self, label: str, value: Any) -> None:
-        """Set a variable, which need not exist yet. One whose scope is gone has no code left to read it."""
+        """Set a variable, which need not exist yet. Its scope may be gone, or in a module that is not imported yet."""
         scope, _, name = label.rpartition(".")
         if label in self.variables:
             self.variables[label].write(value)
         elif scope in self._scopes:
             self._scopes[scope].assign(name, value)
+        else:
+            self.unassigned.append(label)
 
     def _walk(self, root: object) -> None:
         self._queue.append(("", root))
@@ -181,7 +182,9 @@ class Code:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
         elif kind is _lazy_imports.TYPE:
-            self._visit_lazy_import(value)
+            module, _ = _lazy_imports.statement_of(value)
+            if module.partition(".")[0] == self._package or find_own(module):
+                self.lazy_modules.add(module)
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
@@ -196,15 +199,6 @@ class Code:
             self._label(path, value)
             self._queue.append((path, kind))
             self._queue += ((f"{path}.{name}", item) for name, item in vars(value).items())
-
-    def _visit_lazy_import(self, lazy: object) -> None:
-        """Leave its module to `add_imported`, as for an import in a function. Importing it now could do harm."""
-        module, names = _lazy_imports.statement_of(lazy)
-        taken = {f"{module}.{name}" for name in names}
-        modules = {module, module.partition(".")[0], *taken}
-        self.lazily_taken |= taken
-        self.words.update(modules, names)
-        self._imported -= modules  # It may have been passed over.
 
     def _visit_class(self, cls: type) -> None:
         if not self.is_own(cls.__module__):
@@ -273,8 +267,6 @@ class Code:
         label = f"{scope.label}.{name}"
         if label not in self.variables:
             read = functools.partial(scope.names.get, name, ABSENT)
-            if type(read()) is _lazy_imports.TYPE:
-                read = functools.partial(_unless_imported, read, read())
             self._add(Variable(label, scope.kind, read, functools.partial(scope.assign, name)))
         return self.variables[label]
 
@@ -293,12 +285,6 @@ def name_of_key(key: Any) -> str:
         return str(key.__qualname__)
     parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
     return ", ".join(parts) + "," if all(parts) else ""
-
-
-def _unless_imported(read: Callable[[], Any], lazy: object) -> Any:
-    """Read a global that began as a lazy import. Its first use is no change, so it then still reads as that import."""
-    value = read()
-    return lazy if value is lazy or _lazy_imports.gives(lazy, value) else value
 
 
 def _is_variable(scope: Scope, name: str) -> bool:

@@ -84,6 +84,24 @@ class Losses:
                 f"because {why}. Keep it in a field of self, or set it again in __setstate__",
             )
 
+    def of_lazy_imports(self) -> None:
+        """Warn once of the user's modules that the actor's code imports lazily."""
+        if self._code.lazy_modules:
+            self.warn(
+                "lazy import",
+                f"lazy imports are not followed, so changes to the variables of {min(self._code.lazy_modules)} may be "
+                "lost, and an upgrade may keep its old settings. Import your own modules without `lazy`",
+            )
+
+    def of_unassigned(self) -> None:
+        """Warn of the saved variables for which a restore has found no place."""
+        while self._code.unassigned:
+            label = self._code.unassigned.pop()
+            self.warn(
+                label,
+                f"the saved value of {label} is lost. If only a method imports its module, import that at the top",
+            )
+
     def of_values(self, suspects: dict[Loss, list[Any]], owners: Iterable[Any], found: Fields) -> None:
         """Warn of the values that the pickler has noted. `owners` have the memory of the arrays that it has met."""
         suspects = {**suspects, Loss.BUFFER: [each for each in owners if type(each) in (bytearray, array.array)]}

@@ -63,6 +63,7 @@ class State:
         saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
         self._variables.share_constants(instance)
+        self._losses.of_unassigned()
         return instance
 
     def _loads(self, keywords: dict[str, Any], data: Any, buffers: Any) -> Any:
@@ -75,6 +76,7 @@ class State:
             return _rebuild.upgrade.load(data, buffers)
         finally:
             _rebuild.upgrade = None
+            self._code.unassigned.clear()  # New code may do without them, and `Upgrade` has judged that.
 
     def _restore_parts(self, parts: Parts) -> Any:
         self._losses.told |= parts.told
@@ -128,7 +130,7 @@ class State:
         began = time.thread_time()
         self._code.add_new_names()
         self._code.add_imported()
-        self._variables.warn_of_late()
+        self._losses.of_lazy_imports()
         self._variables.watch_new()
         fields = _losses.fields(instance)
         shared = self._variables.mutable_values() & fields.keys()

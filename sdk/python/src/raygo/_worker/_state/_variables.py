@@ -8,11 +8,10 @@ import pickle
 import sys
 from collections import deque
 from collections.abc import Callable, Container
-from types import FunctionType, ModuleType
+from types import FunctionType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, fields_of
-from raygo._objects import _lazy_imports
 from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint, _losses, _memory, _rebuild
 from raygo._worker._state._code import Code, Variable
@@ -61,17 +60,6 @@ class Variables:
         for label, variable in self._code.variables.items():
             if label not in self._watched:
                 self._watched[label] = _Watched(variable, self._code)
-
-    def warn_of_late(self) -> None:
-        """Warn of each object that a call has imported lazily. Its first value is gone, so no change can be seen."""
-        for label in sorted(self._code.lazily_taken & (self._code.variables.keys() - self._watched.keys())):
-            value = self._code.variables[label].read()
-            if _may_change(value) and type(value) not in (ModuleType, _lazy_imports.TYPE):
-                self._losses.warn(
-                    label,
-                    f"if the call that has just imported {label} lazily has changed it, that is saved only with a "
-                    "later change. Import it without `lazy`",
-                )
 
     def mutable_values(self) -> set[int]:
         """Return the id() of each value that the instance could change by way of a field."""
