@@ -96,6 +96,23 @@ def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_nam
     assert done.stderr.count("changes to the variables of store may be lost") == 1
 
 
+def test_a_checkpoint_does_not_copy_what_a_library_s_lazy_import_gives(tmp_path):
+    service = """
+        lazy from optparse import NO_DEFAULT, Option
+        class Actor:
+            def ask(self): return Option("-a").default is NO_DEFAULT
+    """
+    script = """
+        import raygo, service
+        actor = raygo.remote(checkpoint=True)(service.Actor).remote()
+        for _ in range(2):
+            print(raygo.get(actor.ask.remote()))
+            raygo.kill(actor, no_restart=False)
+    """
+    write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "True\nTrue\n"
+
+
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):
     service = """
         import os

@@ -67,6 +67,14 @@ def is_hidden(module: types.ModuleType) -> bool:
     return getattr(sys.modules.get(package), "__dict__", {}).get(last, module) is not module
 
 
+def gives(lazy: Any, value: object) -> bool:
+    """Say whether a value is what a lazy import stands for. This imports nothing."""
+    module, names = statement_of(lazy)
+    if not names:
+        return value is sys.modules.get(module, lazy) or value is sys.modules.get(module.partition(".")[0], lazy)
+    return value is getattr(sys.modules.get(module), "__dict__", {}).get(names[0], lazy)
+
+
 def statement_of(lazy: Any) -> tuple[str, tuple[str, ...]]:
     """Return the module of a lazy import, and the name that it takes from that, if any. No attribute tells them."""
     path = repr(lazy).split("'")[1]

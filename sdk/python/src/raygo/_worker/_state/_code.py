@@ -182,9 +182,8 @@ class Code:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
         elif kind is _lazy_imports.TYPE:
-            module, _ = _lazy_imports.statement_of(value)
-            if module.partition(".")[0] == self._package or find_own(module):
-                self.lazy_modules.add(module)
+            if self._imports_own(value):
+                self.lazy_modules.add(_lazy_imports.statement_of(value)[0])
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
@@ -199,6 +198,10 @@ class Code:
             self._label(path, value)
             self._queue.append((path, kind))
             self._queue += ((f"{path}.{name}", item) for name, item in vars(value).items())
+
+    def _imports_own(self, lazy: object) -> bool:
+        module, _ = _lazy_imports.statement_of(lazy)
+        return module.partition(".")[0] == self._package or find_own(module) is not None
 
     def _visit_class(self, cls: type) -> None:
         if not self.is_own(cls.__module__):
@@ -267,6 +270,8 @@ class Code:
         label = f"{scope.label}.{name}"
         if label not in self.variables:
             read = functools.partial(scope.names.get, name, ABSENT)
+            if type(read()) is _lazy_imports.TYPE and not self._imports_own(read()):
+                read = functools.partial(_unless_imported, read, read())
             self._add(Variable(label, scope.kind, read, functools.partial(scope.assign, name)))
         return self.variables[label]
 
@@ -285,6 +290,12 @@ def name_of_key(key: Any) -> str:
         return str(key.__qualname__)
     parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
     return ", ".join(parts) + "," if all(parts) else ""
+
+
+def _unless_imported(read: Callable[[], Any], lazy: object) -> Any:
+    """Read a global that began as a library's lazy import. Its first use is no change, so it still reads as that."""
+    value = read()
+    return lazy if value is lazy or _lazy_imports.gives(lazy, value) else value
 
 
 def _is_variable(scope: Scope, name: str) -> bool:
