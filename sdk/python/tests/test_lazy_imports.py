@@ -3,7 +3,7 @@
 import sys
 
 import pytest
-from peers import run, write
+from peers import Cluster, run, write
 from test_cache import Project
 
 from raygo._env import _own
@@ -151,3 +151,25 @@ def test_an_alias_may_name_a_missing_module(tmp_path):
     """
     write(tmp_path, {"main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "1\n"
+
+
+def test_an_upgrade_takes_a_lazily_imported_setting_from_the_new_code_also_without_lazy():
+    service = """
+        lazy import fees
+        lazy from settings import RATE
+        class Actor:
+            def ask(self): return RATE, fees.FEE
+    """
+    script = """
+        import raygo, service
+        cls = raygo.remote(checkpoint=True, name="a", namespace="n", lifetime="detached", get_if_exists=True)
+        actor = cls(service.Actor).remote()
+        if UPGRADE:
+            raygo.upgrade(actor, cls(service.Actor))
+        print(*raygo.get(actor.ask.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        for n, text in (1, service), (22, service), (333, service.replace("lazy ", "")):
+            write(cluster.shared, {"service.py": text, "settings.py": f"RATE = {n}", "fees.py": f"FEE = {n}"})
+            assert peer.drive(cluster.shared, script.replace("UPGRADE", str(n > 1))).stdout == f"{n} {n}\n"

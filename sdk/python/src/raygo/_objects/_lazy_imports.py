@@ -50,13 +50,13 @@ def pending_in(package: str, words: set[str] | None = None) -> list[str]:
 def _import_submodules(package: str, words: set[str]) -> None:
     for module in pending_in(package, words):
         with contextlib.suppress(ImportError):
-            _import_module(module)
+            import_module(module)
 
 
-def _import_module(name: str) -> types.ModuleType:
+def import_module(name: str) -> types.ModuleType:
     """Import a module without putting it in the place of a namesake, as of `lazy from .clean import clean`."""
     package, _, last = name.rpartition(".")
-    if package and type(vars(_import_module(package)).get(last)) is TYPE:
+    if package and type(vars(import_module(package)).get(last)) is TYPE:
         getattr(sys.modules[package], last)
     return importlib.import_module(name)
 

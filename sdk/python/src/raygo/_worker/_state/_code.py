@@ -10,9 +10,11 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
+import importlib.util
 import itertools
 import operator
 import pkgutil
+import re
 import sys
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -119,6 +121,34 @@ class Code:
             self.late.append(name)
             self._walk(root)
 
+    def add_home_of(self, label: str) -> bool:
+        """Walk the user's module of a saved label, if no walk has reached that. Say whether there was one.
+
+        `late` lacks a module that was found through another, as through its package. It is imported only if the state
+        needs it, since its top level may read globals that have to be restored first.
+        """
+        if label in self.variables or label in self.objects:
+            return False
+        path = re.split(r"[^\w.]", label)[0].split(".")
+        for length in range(len(path) - 1, 0, -1):
+            name = ".".join(path[:length])
+            if name in self._scopes:
+                return False
+            if name != "__main__" and self._can_import_own(name):
+                self.words.update(path[length:])  # The function that names them may be in another such module.
+                with contextlib.suppress(Exception):  # The restore goes on, and warns of the variables.
+                    self._walk(_lazy_imports.import_module(name))
+                return True
+        return False
+
+    def _can_import_own(self, module: str) -> bool:
+        if module.partition(".")[0] != self._package:
+            return find_own(module) is not None
+        try:
+            return importlib.util.find_spec(module) is not None
+        except (ImportError, ValueError):
+            return False
+
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""
         if len(sys.modules) == len(self._imported):
@@ -131,8 +161,8 @@ class Code:
         self._imported = names
 
     def has_new_names(self) -> bool:
-        """Say cheaply whether `add_new_names` may find any."""
-        return sum(map(len, self._namespaces)) != self._name_count
+        """Say cheaply whether `add_new_names` or `add_imported` may find any."""
+        return len(sys.modules) != len(self._imported) or sum(map(len, self._namespaces)) != self._name_count
 
     def add_new_names(self) -> None:
         """Make variables of the names that the actor has added to the scopes."""
@@ -270,8 +300,8 @@ class Code:
         label = f"{scope.label}.{name}"
         if label not in self.variables:
             read = functools.partial(scope.names.get, name, ABSENT)
-            if type(read()) is _lazy_imports.TYPE and not self._imports_own(read()):
-                read = functools.partial(_unless_imported, read, read())
+            if type(read()) is _lazy_imports.TYPE:
+                read = functools.partial(_unless_imported, read, read(), self._imports_own(read()))
             self._add(Variable(label, scope.kind, read, functools.partial(scope.assign, name)))
         return self.variables[label]
 
@@ -292,10 +322,14 @@ def name_of_key(key: Any) -> str:
     return ", ".join(parts) + "," if all(parts) else ""
 
 
-def _unless_imported(read: Callable[[], Any], lazy: object) -> Any:
-    """Read a global that began as a library's lazy import. Its first use is no change, so it still reads as that."""
+def _unless_imported(read: Callable[[], Any], lazy: object, is_own: bool) -> Any:
+    """Read a global that began as a lazy import. Its first use is no change, so it still reads as that import.
+
+    An object of the user's does count as changed, since nothing has seen its first content.
+    """
     value = read()
-    return lazy if value is lazy or _lazy_imports.gives(lazy, value) else value
+    may_be_state = is_own and type(value) not in (*SCALARS, FunctionType, ModuleType) and not isinstance(value, type)
+    return lazy if not may_be_state and _lazy_imports.gives(lazy, value) else value
 
 
 def _is_variable(scope: Scope, name: str) -> bool:

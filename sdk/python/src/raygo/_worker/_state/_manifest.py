@@ -38,6 +38,8 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
+    # The labels that a call has brought, as by an import. Their digests may include that call's changes.
+    late: frozenset[str] = frozenset()
 
 
 class Used(NamedTuple):
@@ -83,7 +85,10 @@ class Writer:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
-        return Manifest(objects, initial, changed, classes, used.needs, recipes | names.data_of(used.copied))
+        late = {label for label in labels if id(code.objects[label]) not in code.loaded}
+        late |= {label for label in initial if label.rpartition(".")[0] in late}
+        recipes |= names.data_of(used.copied)
+        return Manifest(objects, initial, changed, classes, used.needs, recipes, frozenset(late))
 
 
 def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:

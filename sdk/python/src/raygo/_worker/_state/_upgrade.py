@@ -80,6 +80,10 @@ class Upgrade:
                 raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
         return instance
 
+    def was_late(self, label: str) -> bool:
+        """Say whether a call has brought a saved object or variable, and not the loading of the old code."""
+        return label in self._saved.late
+
     def find(self, label: str) -> Any:
         """Return the one object that has the names of a saved one."""
         about = self._saved.objects[label]
@@ -206,8 +210,11 @@ class Upgrade:
         self._code.assign(target, value)
 
     def _stays(self, label: str, target: str) -> bool:
-        """Say whether the user wants a saved value, or the new one differs only as it does in each run."""
-        return self._is_kept(label) or _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
+        """Say whether the user wants a saved value, or the new one differs for another reason than an edit."""
+        recipes = self._saved.recipes.get(label), self._names.recipe(target)
+        has_no_first_value = self.was_late(label) and self._may_have_changed(label)
+        is_unedited = _recipes.is_unedited(*recipes) or (has_no_first_value and _recipes.is_same_constant(*recipes))
+        return is_unedited or self._is_kept(label)
 
     def _is_kept(self, label: str) -> bool:
         return any(_has_name(label, name) for name in self._keep)
