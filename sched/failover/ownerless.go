@@ -64,10 +64,11 @@ func (s *Session) followerChanged(peer string) {
 	}
 }
 
-// logWaits reports whether the job's log may be waiting for missing peers. This peer cannot tell that from being cut
-// off itself.
+// logWaits reports whether the job's log may be waiting for its peers. This peer cannot tell that from being cut off
+// itself. A voter always assumes so: peers in reach may be waiting for a disk, and its copy closes when they say that
+// the job has ended or gone on without it.
 func (s *Session) logWaits() bool {
-	if c := s.f.copies[s.job]; c != nil && len(c.log.WaitsFor()) > 0 {
+	if c := s.f.copies[s.job]; c != nil && c.View().Votes {
 		return true
 	}
 	members := append([]string{s.owner}, s.last.Followers...)

@@ -250,3 +250,63 @@ func TestCallsOfAnotherJobsActorGoOnThroughADrainOfEitherOwner(t *testing.T) {
 		})
 	}
 }
+
+// A change of owner can wait for a disk while a quorum of the log is in reach.
+func TestAFollowersActorKeepsItsStateWhileAFullDiskHoldsUpTheNextOwner(t *testing.T) {
+	for name, c := range map[string]struct {
+		full  string
+		leave func(*site)
+	}{
+		"handover": {"first", func(s *site) {
+			owner := s.running["first"]
+			go func() { _ = owner.Drain(s.T.Context()) }()
+		}},
+		"election": {"third", func(s *site) { s.Crash("first") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, hosts.Config{}, func(s *site) {
+				s.cluster("second", "third")
+				ctx, creator := s.mustSession("first", inShop)
+				s.makeTally(ctx, "second", raygo.KeepAlive())
+				s.check(creator.Close())
+				time.Sleep(10 * time.Second)
+
+				makeRoom := s.Peer(c.full).Disk.Fill()
+				c.leave(s)
+				time.Sleep(5 * time.Minute)
+				makeRoom()
+				time.Sleep(30 * time.Second)
+				ctx, a := s.findTally("third")
+				s.counts(ctx, a, 2)
+			})
+		})
+	}
+}
+
+// The other peers have restarted, so they do not remember that the job has ended.
+func TestAFollowerDoesNotKeepTheActorOfAJobThatHasEndedWithoutIt(t *testing.T) {
+	runSite(t, hosts.Config{}, func(s *site) {
+		s.cluster("second", "third")
+		ctx, creator := s.mustSession("first", inShop)
+		s.makeTally(ctx, "second", raygo.KeepAlive(), raygo.NumCPUs(1))
+		s.check(creator.Close())
+		time.Sleep(10 * time.Second)
+		isIdle := func() bool {
+			var nodes ipc.Rows[ipc.NodeRow]
+			s.ask("second", ipc.Query{Op: ipc.QueryNodes, Filters: []string{"peer_id=" + s.id("second")}}, &nodes)
+			return nodes.Rows[0].Free["CPU"] == nodes.Rows[0].Total["CPU"]
+		}
+
+		s.Partition([]string{"second"})
+		time.Sleep(3 * time.Minute) // The job ends with its only actor.
+		for _, name := range []string{"first", "third"} {
+			s.Kill(name)
+			s.peer(name)
+		}
+		if isIdle() {
+			s.T.Fatal("the actor has ended behind the partition")
+		}
+		s.Heal()
+		s.Eventually("the actor's CPU is free", 5*time.Minute, isIdle)
+	})
+}
