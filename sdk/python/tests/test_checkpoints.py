@@ -3,12 +3,13 @@
 import asyncio
 import os
 import signal
+import sys
 import threading
 import time
 
 import numpy as np
 import pytest
-from peers import Cluster, Peer, until
+from peers import Cluster, Peer, run, until, write
 from settings import CPUS
 from waiting import DEADLINE, eventually
 
@@ -423,3 +424,22 @@ def test_a_lookup_just_before_a_restart_keeps_nothing(no_session, monkeypatch):
         restart(manager)
     get(manager.hire.remote("second"))
     assert get(manager.ask.remote()) == [2, 2]
+
+
+def test_a_restore_warns_of_a_variable_whose_module_it_has_not_imported(tmp_path):
+    script = """
+        import raygo
+        @raygo.remote(checkpoint=True)
+        class Actor:
+            def add(self):
+                from pkg import counts
+                counts.N += 1
+                return counts.N
+        actor = Actor.remote()
+        actor.add.remote()
+        for _ in range(2):
+            print(raygo.get(actor.add.remote()))
+            raygo.kill(actor, no_restart=False)
+    """
+    write(tmp_path, {"pkg/__init__.py": "", "pkg/counts.py": "N = 0", "main.py": script})
+    assert "the saved value of pkg.counts.N is lost" in run(sys.executable, tmp_path / "main.py").stderr

@@ -3,7 +3,7 @@
 import sys
 
 import pytest
-from peers import Cluster, run, write
+from peers import run, write
 from test_cache import Project
 
 from raygo._env import _own
@@ -93,24 +93,7 @@ def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_nam
     write(tmp_path, {"store.py": "TOTAL = 0", "service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
     assert done.stdout == "1\n2\n"
-    assert done.stderr.count("changes to the variables of store may be lost") == 1
-
-
-def test_a_checkpoint_does_not_copy_what_a_library_s_lazy_import_gives(tmp_path):
-    service = """
-        lazy from optparse import NO_DEFAULT, Option
-        class Actor:
-            def ask(self): return Option("-a").default is NO_DEFAULT
-    """
-    script = """
-        import raygo, service
-        actor = raygo.remote(checkpoint=True)(service.Actor).remote()
-        for _ in range(2):
-            print(raygo.get(actor.ask.remote()))
-            raygo.kill(actor, no_restart=False)
-    """
-    write(tmp_path, {"service.py": service, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "True\nTrue\n"
+    assert done.stderr.count("lazy imports such as that of store.TOTAL are not followed") == 1
 
 
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):
@@ -151,25 +134,3 @@ def test_an_alias_may_name_a_missing_module(tmp_path):
     """
     write(tmp_path, {"main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "1\n"
-
-
-def test_an_upgrade_takes_a_lazily_imported_setting_from_the_new_code_also_without_lazy():
-    service = """
-        lazy import fees
-        lazy from settings import RATE
-        class Actor:
-            def ask(self): return RATE, fees.FEE
-    """
-    script = """
-        import raygo, service
-        cls = raygo.remote(checkpoint=True, name="a", namespace="n", lifetime="detached", get_if_exists=True)
-        actor = cls(service.Actor).remote()
-        if UPGRADE:
-            raygo.upgrade(actor, cls(service.Actor))
-        print(*raygo.get(actor.ask.remote()))
-    """
-    with Cluster() as cluster:
-        peer = cluster.add()
-        for n, text in (1, service), (22, service), (333, service.replace("lazy ", "")):
-            write(cluster.shared, {"service.py": text, "settings.py": f"RATE = {n}", "fees.py": f"FEE = {n}"})
-            assert peer.drive(cluster.shared, script.replace("UPGRADE", str(n > 1))).stdout == f"{n} {n}\n"

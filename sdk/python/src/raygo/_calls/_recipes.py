@@ -58,11 +58,6 @@ def is_unedited(old: bytes | None, new: bytes | None) -> bool:
     return old is not None and old.startswith(_GENERATED) and old == new
 
 
-def is_same_constant(old: bytes | None, new: bytes | None) -> bool:
-    """Say from two recipes whether the same literals make a value."""
-    return old is not None and old.startswith(_CONSTANT) and old == new
-
-
 def is_edited_constant(old: bytes | None, new: bytes | None) -> bool:
     """Say whether an edit explains why a value differs. Without source, as in a notebook, that is assumed."""
     return old is None or (old != new and all(each and each.startswith(_CONSTANT) for each in (old, new)))

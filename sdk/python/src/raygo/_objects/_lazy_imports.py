@@ -50,13 +50,13 @@ def pending_in(package: str, words: set[str] | None = None) -> list[str]:
 def _import_submodules(package: str, words: set[str]) -> None:
     for module in pending_in(package, words):
         with contextlib.suppress(ImportError):
-            import_module(module)
+            _import_module(module)
 
 
-def import_module(name: str) -> types.ModuleType:
+def _import_module(name: str) -> types.ModuleType:
     """Import a module without putting it in the place of a namesake, as of `lazy from .clean import clean`."""
     package, _, last = name.rpartition(".")
-    if package and type(vars(import_module(package)).get(last)) is TYPE:
+    if package and type(vars(_import_module(package)).get(last)) is TYPE:
         getattr(sys.modules[package], last)
     return importlib.import_module(name)
 
@@ -65,14 +65,6 @@ def is_hidden(module: types.ModuleType) -> bool:
     """Say whether its package has a namesake in a module's place. Importing it could replace one that is still lazy."""
     package, _, last = module.__name__.rpartition(".")
     return getattr(sys.modules.get(package), "__dict__", {}).get(last, module) is not module
-
-
-def gives(lazy: Any, value: object) -> bool:
-    """Say whether a value is what a lazy import stands for. This imports nothing."""
-    module, names = statement_of(lazy)
-    if not names:
-        return value is sys.modules.get(module, lazy) or value is sys.modules.get(module.partition(".")[0], lazy)
-    return value is getattr(sys.modules.get(module), "__dict__", {}).get(names[0], lazy)
 
 
 def statement_of(lazy: Any) -> tuple[str, tuple[str, ...]]:

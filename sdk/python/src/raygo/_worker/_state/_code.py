@@ -10,11 +10,9 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
-import importlib.util
 import itertools
 import operator
 import pkgutil
-import re
 import sys
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -68,8 +66,9 @@ class Code:
         self.words: set[str] = set()
         # The importable modules and classes that were found after the first walk, as `pkgutil.resolve_name` takes them.
         self.late: list[str] = []
-        # The user's modules behind lazy imports. They are not followed: importing one early would change the program.
-        self.lazy_modules: set[str] = set()
+        # What lazy imports stand for, apart from a library's modules. They are not followed, since importing one early
+        # would change the program. So the first use of such a name counts as a change by the actor.
+        self.lazy_imports: set[str] = set()
         self.unassigned: list[str] = []  # the labels for which `assign` has found no place
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
@@ -120,34 +119,6 @@ class Code:
         if id(root) not in self._seen:
             self.late.append(name)
             self._walk(root)
-
-    def add_home_of(self, label: str) -> bool:
-        """Walk the user's module of a saved label, if no walk has reached that. Say whether there was one.
-
-        `late` lacks a module that was found through another, as through its package. It is imported only if the state
-        needs it, since its top level may read globals that have to be restored first.
-        """
-        if label in self.variables or label in self.objects:
-            return False
-        path = re.split(r"[^\w.]", label)[0].split(".")
-        for length in range(len(path) - 1, 0, -1):
-            name = ".".join(path[:length])
-            if name in self._scopes:
-                return False
-            if name != "__main__" and self._can_import_own(name):
-                self.words.update(path[length:])  # The function that names them may be in another such module.
-                with contextlib.suppress(Exception):  # The restore goes on, and warns of the variables.
-                    self._walk(_lazy_imports.import_module(name))
-                return True
-        return False
-
-    def _can_import_own(self, module: str) -> bool:
-        if module.partition(".")[0] != self._package:
-            return find_own(module) is not None
-        try:
-            return importlib.util.find_spec(module) is not None
-        except (ImportError, ValueError):
-            return False
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""
@@ -212,8 +183,9 @@ class Code:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
         elif kind is _lazy_imports.TYPE:
-            if self._imports_own(value):
-                self.lazy_modules.add(_lazy_imports.statement_of(value)[0])
+            module, names = _lazy_imports.statement_of(value)
+            if names or module.partition(".")[0] == self._package or find_own(module):
+                self.lazy_imports.add(".".join([module, *names]))
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
@@ -228,10 +200,6 @@ class Code:
             self._label(path, value)
             self._queue.append((path, kind))
             self._queue += ((f"{path}.{name}", item) for name, item in vars(value).items())
-
-    def _imports_own(self, lazy: object) -> bool:
-        module, _ = _lazy_imports.statement_of(lazy)
-        return module.partition(".")[0] == self._package or find_own(module) is not None
 
     def _visit_class(self, cls: type) -> None:
         if not self.is_own(cls.__module__):
@@ -300,8 +268,6 @@ class Code:
         label = f"{scope.label}.{name}"
         if label not in self.variables:
             read = functools.partial(scope.names.get, name, ABSENT)
-            if type(read()) is _lazy_imports.TYPE:
-                read = functools.partial(_unless_imported, read, read(), self._imports_own(read()))
             self._add(Variable(label, scope.kind, read, functools.partial(scope.assign, name)))
         return self.variables[label]
 
@@ -320,16 +286,6 @@ def name_of_key(key: Any) -> str:
         return str(key.__qualname__)
     parts = list(map(name_of_key, key)) if type(key) is tuple else [""]
     return ", ".join(parts) + "," if all(parts) else ""
-
-
-def _unless_imported(read: Callable[[], Any], lazy: object, is_own: bool) -> Any:
-    """Read a global that began as a lazy import. Its first use is no change, so it still reads as that import.
-
-    An object of the user's does count as changed, since nothing has seen its first content.
-    """
-    value = read()
-    may_be_state = is_own and type(value) not in (*SCALARS, FunctionType, ModuleType) and not isinstance(value, type)
-    return lazy if not may_be_state and _lazy_imports.gives(lazy, value) else value
 
 
 def _is_variable(scope: Scope, name: str) -> bool:

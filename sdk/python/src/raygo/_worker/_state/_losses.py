@@ -85,12 +85,13 @@ class Losses:
             )
 
     def of_lazy_imports(self) -> None:
-        """Warn once of the user's modules that the actor's code imports lazily."""
-        if self._code.lazy_modules:
+        """Warn once of what the actor's code imports lazily."""
+        if self._code.lazy_imports:
             self.warn(
                 "lazy import",
-                f"lazy imports are not followed, so changes to the variables of {min(self._code.lazy_modules)} may be "
-                "lost, and an upgrade may keep its old settings. Import your own modules without `lazy`",
+                f"lazy imports such as that of {min(self._code.lazy_imports)} are not followed, so a restore may lose "
+                "or copy their values, and an upgrade may keep old ones. In an actor's code, use `lazy` only for "
+                "whole modules of libraries",
             )
 
     def of_unassigned(self) -> None:

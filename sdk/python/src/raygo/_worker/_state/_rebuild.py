@@ -19,7 +19,6 @@ from raygo._worker._state._code import Code
 code: Code = NotImplemented
 arrays: list[Any] = []
 loads: Callable[[Any, Any], Any] = NotImplemented  # takes a pickle with its manifest, and its buffers
-prepare: Callable[[str], None] = NotImplemented  # makes `code` know a label, if it can
 upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoint
 
 # What `unmatched_class` has made, with its name. The next checkpoint must not take it for a caller's class.
@@ -54,7 +53,6 @@ def last(*values: Any) -> Any:
 
 def assign(label: str, value: Any) -> None:
     """Set a variable of the code."""
-    prepare(label)
     (upgrade or code).assign(label, value)
 
 
@@ -110,8 +108,6 @@ def member(cls: Any, *names: str) -> Any:
 
 def instance(cls: type, base: Any, label: str | None, early: dict[str, Any]) -> Any:
     """Return the code's object of this label, or else an empty one, with the attributes that its hash may need."""
-    if label:
-        prepare(label)
     found = upgrade.instance(cls, label) if upgrade and label else code.objects.get(label or "")
     if type(found) is not cls:
         found = base.__new__(cls)

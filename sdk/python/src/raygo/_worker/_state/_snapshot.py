@@ -59,20 +59,12 @@ class State:
         `keywords` are those of `Upgrade`, if other code has saved the checkpoint.
         """
         _rebuild.code = self._code
-        _rebuild.prepare = self._prepare
         _rebuild.loads = functools.partial(self._loads, keywords)
         saved = _rebuild.loads(checkpoint, ())
         instance = self._restore_parts(saved) if type(saved) is Parts else saved
         self._variables.share_constants(instance)
         self._losses.of_unassigned()
         return instance
-
-    def _prepare(self, label: str) -> None:
-        # New code that has stopped importing a module at the top must not get it back, but be refused.
-        is_wanted = not _rebuild.upgrade or _rebuild.upgrade.was_late(label)
-        if is_wanted and self._code.add_home_of(label):
-            self._variables.watch_new()
-            self._names.add_new()
 
     def _loads(self, keywords: dict[str, Any], data: Any, buffers: Any) -> Any:
         self._names.add_new()

@@ -80,10 +80,6 @@ class Upgrade:
                 raise MismatchError(f"cannot keep {name}: the state has no such global or class attribute")
         return instance
 
-    def was_late(self, label: str) -> bool:
-        """Say whether a call has brought a saved object or variable, and not the loading of the old code."""
-        return label in self._saved.late
-
     def find(self, label: str) -> Any:
         """Return the one object that has the names of a saved one."""
         about = self._saved.objects[label]
@@ -195,6 +191,7 @@ class Upgrade:
             existing = targets  # the actor has made it
         if len(existing) != 1:
             if self._may_have_changed(label):
+                self._refuse_if_late(label)
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return
         (target,) = existing
@@ -210,11 +207,8 @@ class Upgrade:
         self._code.assign(target, value)
 
     def _stays(self, label: str, target: str) -> bool:
-        """Say whether the user wants a saved value, or the new one differs for another reason than an edit."""
-        recipes = self._saved.recipes.get(label), self._names.recipe(target)
-        has_no_first_value = self.was_late(label) and self._may_have_changed(label)
-        is_unedited = _recipes.is_unedited(*recipes) or (has_no_first_value and _recipes.is_same_constant(*recipes))
-        return is_unedited or self._is_kept(label)
+        """Say whether the user wants a saved value, or the new one differs only as it does in each run."""
+        return self._is_kept(label) or _recipes.is_unedited(self._saved.recipes.get(label), self._names.recipe(target))
 
     def _is_kept(self, label: str) -> bool:
         return any(_has_name(label, name) for name in self._keep)
@@ -229,9 +223,18 @@ class Upgrade:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
+            self._refuse_if_late(label)
             raise MismatchError(
                 f"the actor has changed {label}, which is another in the new code: "
                 f"{how_to_keep(label)}, and make any edit of it in a method"
+            )
+
+    def _refuse_if_late(self, label: str) -> None:
+        """The usual reasons may be untrue for a module that was first seen after a call had used it."""
+        if label in self._saved.late:
+            raise MismatchError(
+                f"the actor has changed {label}, whose module only a call has brought, so it has no certain match in "
+                f"the new code: import that module at the top, and {how_to_keep(label)}"
             )
 
     def _check_held(self, instance: Any) -> None:
