@@ -6,6 +6,7 @@ import pytest
 from peers import Cluster, run, write
 
 GEO = """
+UNSET = object()
 CACHE = {}
 def lookup(key):
     return CACHE.setdefault(key, len(CACHE))
@@ -35,30 +36,38 @@ def test_a_module_is_watched_from_the_call_that_imports_it(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == "4\n"
 
 
-@pytest.mark.parametrize("statement, expected", [("import geo", 103), ("from app import geo", 102)])
-def test_the_advice_of_a_refused_upgrade_keeps_a_filled_cache(statement, expected):
+@pytest.mark.parametrize(
+    "statement, is_moved_up, answer, warning",
+    [
+        ("import geo", False, 102, "geo.CACHE keeps its saved value"),
+        ("from app import geo", True, 102, "app.geo.CACHE keeps its saved value"),
+        ("from app import geo", False, 100, "the saved value of app.geo.CACHE is lost"),
+    ],
+)
+def test_an_upgrade_says_what_has_become_of_a_filled_cache(statement, is_moved_up, answer, warning):
+    service = f"""
+class Actor:
+    def ask(self, key):
+        {statement}
+        self.last = geo.UNSET
+        return geo.lookup(key) + """
     upgrade = """
         import raygo, service
-        actor = raygo.get_actor("actor", namespace="n")
-        try:
-            raygo.upgrade(actor, raygo.remote(service.Actor), keep=KEEP)
-        except Exception as error:
-            print("import that module at the top, and pass keep=" in str(error))
-        print(raygo.get(actor.ask.remote(str(KEEP))))
+        raygo.init(namespace="n")
+        raygo.upgrade(raygo.get_actor("actor"), raygo.remote(service.Actor))
     """
-    start = """
-        import raygo, service
-        options = dict(checkpoint=True, name="actor", namespace="n", lifetime="detached")
-        actor = raygo.remote(**options)(service.Actor).remote()
+    script = """
+        import os, raygo, service, subprocess, sys
+        raygo.init(namespace="n")
+        actor = raygo.remote(checkpoint=True, name="actor")(service.Actor).remote()
         raygo.get([actor.ask.remote(key) for key in "ab"])
+        subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "later/main.py")], check=True)
+        print(raygo.get(actor.ask.remote("c")))
     """
-    service = f"class Actor:\n    def ask(self, key):\n        {statement}\n        return geo.lookup(key) + "
+    later = FILES | {"main.py": upgrade, "service.py": statement * is_moved_up + service + "100"}
     with Cluster() as cluster:
-        peer = cluster.add()
         write(cluster.shared, FILES | {"service.py": service + "0"})
-        peer.drive(cluster.shared, start)
-        write(cluster.shared, {"service.py": service + "100"})
-        if statement == "import geo":  # The restore after a refusal would lose a package's module, and warn of that.
-            assert peer.drive(cluster.shared, upgrade.replace("KEEP", "[]")).stdout == "True\n2\n"
-        write(cluster.shared, {"service.py": f"{statement}\n{service}100"})
-        assert peer.drive(cluster.shared, upgrade.replace("KEEP", "['geo.CACHE']")).stdout == f"{expected}\n"
+        write(cluster.shared / "later", later)
+        done = cluster.add().drive(cluster.shared, script)
+    assert done.stdout == f"{answer}\n"
+    assert warning in done.stderr

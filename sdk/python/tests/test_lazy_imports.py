@@ -3,7 +3,7 @@
 import sys
 
 import pytest
-from peers import run, write
+from peers import Cluster, run, write
 from test_cache import Project
 
 from raygo._env import _own
@@ -134,3 +134,19 @@ def test_an_alias_may_name_a_missing_module(tmp_path):
     """
     write(tmp_path, {"main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "1\n"
+
+
+def test_an_upgrade_may_drop_a_lazy_import():
+    service = "lazy import json\nclass Actor:\n    def ask(self): return json.dumps(VERSION)"
+    script = """
+        import raygo, service
+        remote = raygo.remote(checkpoint=True, name="a", namespace="n", lifetime="detached", get_if_exists=True)
+        actor = remote(service.Actor).remote()
+        raygo.get(actor.ask.remote())
+        print(raygo.get(raygo.upgrade(actor, remote(service.Actor)).ask.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        for version, text in ("1", service), ("22", service.replace("lazy ", "")):
+            write(cluster.shared, {"service.py": text.replace("VERSION", version)})
+            assert peer.drive(cluster.shared, script).stdout == f"{version}\n"

@@ -103,6 +103,17 @@ class Losses:
                 f"the saved value of {label} is lost. If only a method imports its module, import that at the top",
             )
 
+    def of_unchecked(self, labels: list[str]) -> None:
+        """Warn of the saved values that an upgrade has kept although the new code may edit them."""
+        for label in labels:
+            key = f"the upgrade of {label}"
+            self.told.discard(key)  # Each upgrade may bring another edit.
+            self.warn(
+                key,
+                f"{label} keeps its saved value, even if the new code edits it. To have upgrades check that, import "
+                "its module at the top",
+            )
+
     def of_values(self, suspects: dict[Loss, list[Any]], owners: Iterable[Any], found: Fields) -> None:
         """Warn of the values that the pickler has noted. `owners` have the memory of the arrays that it has met."""
         suspects = {**suspects, Loss.BUFFER: [each for each in owners if type(each) in (bytearray, array.array)]}

@@ -71,12 +71,14 @@ class State:
         manifest = _manifest.of_other_code(data, self._identity)
         if manifest is None:
             return pickle.loads(data, buffers=buffers)
-        _rebuild.upgrade = Upgrade(self._names, manifest, keywords)
+        upgrade = _rebuild.upgrade = Upgrade(self._names, manifest, keywords)
         try:
-            return _rebuild.upgrade.load(data, buffers)
+            loaded = upgrade.load(data, buffers)
         finally:
             _rebuild.upgrade = None
-            self._code.unassigned.clear()  # New code may do without them, and `Upgrade` has judged that.
+        self._code.unassigned = upgrade.lost  # New code may do without the others, and `Upgrade` has judged that.
+        self._losses.of_unchecked(upgrade.unchecked)
+        return loaded
 
     def _restore_parts(self, parts: Parts) -> Any:
         self._losses.told |= parts.told

@@ -53,6 +53,9 @@ class Upgrade:
         # constants, by label.
         self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
+        # The changed values of modules that calls have brought: those that stay, and those that have no place.
+        self.unchecked: list[str] = []
+        self.lost: list[str] = []
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -164,6 +167,8 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
+        if label in self._saved.late and not self._names.candidates(self._saved.objects[label].names):
+            return None  # Its module may not be imported yet.
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
@@ -171,7 +176,7 @@ class Upgrade:
             raise MismatchError(f"the state has {label}, which is of another class in the new code")
         target = self._code.labels[id(found)]
         differs = self._names.about(found).digest != self._saved.objects[label].digest
-        if differs and not self._stays(label, target):
+        if differs and not self._stays(label, target) and not self._goes_unchecked(label):
             self._check_unchanged(label)
             is_value = inspect.getattr_static(cls, "__hash__") not in (None, object.__hash__)
             if is_value and self._is_edited_constant(label, target):
@@ -190,14 +195,16 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
-            if self._may_have_changed(label):
-                self._refuse_if_late(label)
+            if not self._may_have_changed(label) or type(value) is ModuleType:  # An import has bound that.
+                return
+            if label not in self._saved.late:
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
+            self.lost.append(label)
             return
         (target,) = existing
         if initial and self._names.initial.get(target) != initial and not self._stays(label, target):
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
-            if not is_replaced:
+            if not is_replaced and not self._goes_unchecked(label):
                 self._check_unchanged(label)
                 new = self._with_equal_parts(value, self._code.variables[target].read(), _MAX_DEPTH)
                 self._replaced[label] = value, new, self._is_edited_constant(label, target)
@@ -223,19 +230,21 @@ class Upgrade:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
         if label in self._saved.changed:
-            self._refuse_if_late(label)
             raise MismatchError(
                 f"the actor has changed {label}, which is another in the new code: "
                 f"{how_to_keep(label)}, and make any edit of it in a method"
             )
 
-    def _refuse_if_late(self, label: str) -> None:
-        """The usual reasons may be untrue for a module that was first seen after a call had used it."""
-        if label in self._saved.late:
-            raise MismatchError(
-                f"the actor has changed {label}, whose module only a call has brought, so it has no certain match in "
-                f"the new code: import that module at the top, and {how_to_keep(label)}"
-            )
+    def _goes_unchecked(self, label: str) -> bool:
+        """Say whether the actor has changed a value of a module that a call has brought, and note it if so.
+
+        Nothing tells whether the new code edits that. A refusal would not help: it restores the old code, which may not
+        import the module in time to get the value back.
+        """
+        if label not in self._saved.late or not self._may_have_changed(label):
+            return False
+        self.unchecked.append(label)
+        return True
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
