@@ -39,7 +39,6 @@ def test_a_module_is_watched_from_the_call_that_imports_it(tmp_path):
 @pytest.mark.parametrize(
     "statement, is_moved_up, answer, warning",
     [
-        ("import geo", False, 102, "geo.CACHE keeps its saved value"),
         ("from app import geo", True, 102, "app.geo.CACHE keeps its saved value"),
         ("from app import geo", False, 100, "the saved value of app.geo.CACHE is lost"),
     ],
@@ -71,3 +70,39 @@ class Actor:
         done = cluster.add().drive(cluster.shared, script)
     assert done.stdout == f"{answer}\n"
     assert warning in done.stderr
+
+
+def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
+    service = """
+        class Actor:
+            def __init__(self):
+                import pool
+                pool.FREE.append("gpu")
+            def take(self):
+                import pool
+                return pool.FREE.pop(), VERSION
+            def give(self, item):
+                import pool
+                pool.FREE.append(item)
+    """
+    start = """
+        import raygo, service
+        options = dict(checkpoint=True, name="actor", namespace="n", lifetime="detached")
+        actor = raygo.remote(**options)(service.Actor).remote()
+        raygo.get([actor.take.remote(), actor.give.remote("gpu")])
+    """
+    upgrade = """
+        import raygo, service
+        actor, new = raygo.get_actor("actor", namespace="n"), raygo.remote(service.Actor)
+        try:
+            raygo.upgrade(actor, new)
+        except Exception as error:
+            print('keep=["pool.FREE"]' in str(error))
+        print(*raygo.get(raygo.upgrade(actor, new, keep=["pool.FREE"]).take.remote()))
+    """
+    with Cluster() as cluster:
+        peer = cluster.add()
+        write(cluster.shared, {"pool.py": "FREE = []", "service.py": service.replace("VERSION", "1")})
+        peer.drive(cluster.shared, start)
+        write(cluster.shared, {"service.py": service.replace("VERSION", "22")})
+        assert peer.drive(cluster.shared, upgrade).stdout == "True\ngpu 22\n"

@@ -69,6 +69,8 @@ class Code:
         # What lazy imports stand for, apart from a library's modules. They are not followed, since importing one early
         # would change the program. So the first use of such a name counts as a change by the actor.
         self.lazy_imports: set[str] = set()
+        # The modules that a late walk has found through their package. A restore may not import them.
+        self.unlisted: set[str] = set()
         self.unassigned: list[str] = []  # the labels for which `assign` has found no place
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
@@ -85,6 +87,7 @@ class Code:
         self._walk(cls)
         # The labels of the first walk. A later one also meets what the actor has made, which a restore would not find.
         self.loaded = dict(self.labels)
+        self._seen_first = set(self._seen)
 
     def is_own(self, module: object) -> bool:
         """Say whether the module of this name is the user's: not installed, or of the package of the actor's class."""
@@ -119,6 +122,15 @@ class Code:
         if id(root) not in self._seen:
             self.late.append(name)
             self._walk(root)
+        elif id(root) not in self._seen_first and name not in self.late and "." in name and name.endswith(":"):
+            self.unlisted.add(name.removesuffix(":"))
+
+    def is_of_late_module(self, label: str) -> bool:
+        """Say whether a variable is a global of a module that may have been first seen after a call had changed it."""
+        scope = self._scopes.get(label.rpartition(".")[0])
+        if scope is None or id(scope.names) in self.loaded:
+            return False
+        return scope.label != "__main__" and getattr(sys.modules.get(scope.label), "__dict__", None) is scope.names
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""

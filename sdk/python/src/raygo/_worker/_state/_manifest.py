@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import pickle
 import struct
+from types import ModuleType
 from typing import Any, NamedTuple
 
 from raygo._worker._state import _names
@@ -38,8 +39,8 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # The labels that a call has brought, as by an import. Their digests may include that call's changes.
-    late: frozenset[str] = frozenset()
+    # The labels in the modules of `Code.unlisted`, whose values a restore of the same code may lose.
+    unlisted: frozenset[str] = frozenset()
 
 
 class Used(NamedTuple):
@@ -83,12 +84,19 @@ class Writer:
             known = [*_names.used_by_methods(code.cls), *_names.with_defaults(code.cls)]
             classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
-            changed |= {label for label in initial if names.digest(code.variables[label].read()) != initial[label]}
+            changed |= set(filter(self._has_changed, initial))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
-        late = {label for label in labels if id(code.objects[label]) not in code.loaded}
-        late |= {label for label in initial if label.rpartition(".")[0] in late}
+        prefixes = tuple(f"{module}." for module in code.unlisted)
+        unlisted = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
         recipes |= names.data_of(used.copied)
-        return Manifest(objects, initial, changed, classes, used.needs, recipes, frozenset(late))
+        return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)
+
+    def _has_changed(self, label: str) -> bool:
+        names, value = self._names, self._names.code.variables[label].read()
+        if label in names.lazy and type(value) is ModuleType:
+            return False
+        # What looks like the first value of a late module's variable may be one that the actor has given it.
+        return names.code.is_of_late_module(label) or names.digest(value) != names.initial[label]
 
 
 def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:

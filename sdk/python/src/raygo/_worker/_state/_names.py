@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_attribute, is_own, with_inner
+from raygo._objects import _lazy_imports
 from raygo._objects._reducers import full_name
 from raygo._objects._values import SCALARS
 from raygo._protocol._dicts import DICTS
@@ -214,6 +215,7 @@ class Names:
         # The digests of the objects, by id(), and of the values of the variables, by label.
         self._digests: dict[int, bytes] = {}
         self.initial: dict[str, bytes] = {}
+        self.lazy: set[str] = set()  # the labels of the variables that began as a lazy import
         self._labels: set[str] = set()
         self.add_new()
 
@@ -270,6 +272,8 @@ class Names:
         for label, variable in code.variables.items():
             if label not in self.initial:
                 self.initial[label] = b"" if variable.is_new else self.digest(variable.read(), walk)
+                if type(variable.read()) is _lazy_imports.TYPE:
+                    self.lazy.add(label)
                 owner, _, name = label.rpartition(".")
                 if variable.kind == "global" and not variable.is_new:
                     queue.append((f"{code.objects[owner].get('__name__')}.{name}", variable.read()))

@@ -53,7 +53,7 @@ class Upgrade:
         # constants, by label.
         self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
-        # The changed values of modules that calls have brought: those that stay, and those that have no place.
+        # The changed values of `Manifest.unlisted`: those that stay, and those that have no place.
         self.unchecked: list[str] = []
         self.lost: list[str] = []
 
@@ -167,7 +167,7 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
-        if label in self._saved.late and not self._names.candidates(self._saved.objects[label].names):
+        if label in self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
             return None  # Its module may not be imported yet.
         found = self.find(label)
         if type(found) is not cls:
@@ -195,9 +195,9 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
-            if not self._may_have_changed(label) or type(value) is ModuleType:  # An import has bound that.
+            if not self._may_have_changed(label):
                 return
-            if label not in self._saved.late:
+            if label not in self._saved.unlisted:
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             self.lost.append(label)
             return
@@ -236,12 +236,8 @@ class Upgrade:
             )
 
     def _goes_unchecked(self, label: str) -> bool:
-        """Say whether the actor has changed a value of a module that a call has brought, and note it if so.
-
-        Nothing tells whether the new code edits that. A refusal would not help: it restores the old code, which may not
-        import the module in time to get the value back.
-        """
-        if label not in self._saved.late or not self._may_have_changed(label):
+        """Say whether a refusal would lose a changed value, and note it if so. A refusal restores the old code."""
+        if label not in self._saved.unlisted or not self._may_have_changed(label):
             return False
         self.unchecked.append(label)
         return True
