@@ -106,3 +106,30 @@ def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at
         peer.drive(cluster.shared, start)
         write(cluster.shared, {"service.py": service.replace("VERSION", "22")})
         assert peer.drive(cluster.shared, upgrade).stdout == "True\ngpu 22\n"
+
+
+def test_a_module_that_is_imported_at_the_top_stays_checked_if_fields_have_its_names():
+    service = """
+        from app.db.orders import next_id
+        class Actor:
+            def add(self):
+                self.db = self.orders = next_id()
+                return self.db
+    """
+    script = """
+        import raygo, service
+        remote = raygo.remote(checkpoint=True, name="a", namespace="n", lifetime="detached", get_if_exists=True)
+        actor = remote(service.Actor).remote()
+        try:
+            raygo.upgrade(actor, remote(service.Actor))
+        except Exception as error:
+            print("does not use" in str(error))
+        print(raygo.get(actor.add.remote()))
+    """
+    orders = "N = 0\ndef next_id():\n    global N\n    N += 1\n    return N"
+    with Cluster() as cluster:
+        peer = cluster.add()
+        write(cluster.shared, {"app/__init__.py": "", "app/db/__init__.py": "", "service.py": service})
+        for name, output in ("N", "1\n"), ("LAST", "True\n2\n"):
+            write(cluster.shared, {"app/db/orders.py": orders.replace("N", name)})
+            assert peer.drive(cluster.shared, script).stdout == output

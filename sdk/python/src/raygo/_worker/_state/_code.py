@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import enum
 import functools
+import importlib.util
 import itertools
 import operator
 import pkgutil
@@ -20,7 +21,7 @@ from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, find_own, is_attribute, is_own
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, find_own, is_attribute, is_own, uses
 from raygo._objects import _lazy_imports
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
@@ -40,6 +41,7 @@ class Variable:
     read: Callable[[], Any]
     write: Callable[[Any], object]
     is_new: bool = False  # the actor has added it to its scope
+    was_changed: bool = False  # An audit has seen that, even if the actor has undone it since.
 
 
 @dataclass(eq=False)
@@ -69,8 +71,6 @@ class Code:
         # What lazy imports stand for, apart from a library's modules. They are not followed, since importing one early
         # would change the program. So the first use of such a name counts as a change by the actor.
         self.lazy_imports: set[str] = set()
-        # The modules that a late walk has found through their package. A restore may not import them.
-        self.unlisted: set[str] = set()
         self.unassigned: list[str] = []  # the labels for which `assign` has found no place
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
@@ -78,6 +78,8 @@ class Code:
         self._name_count = 0
         self._modules: list[Scope] = []  # those whose attributes the code may use
         self._imported: set[str] = set()
+        self._at_start = set(sys.modules.copy())
+        self._in_statements: set[str] = set()  # what the functions import: modules, and names that may be modules
         self._words_by_function: dict[str, set[str]] = {}
         self._methods: dict[int, dict[str, FunctionType]] = {}  # of each class, by id()
         self._seen: dict[int, Any] = {}
@@ -87,7 +89,6 @@ class Code:
         self._walk(cls)
         # The labels of the first walk. A later one also meets what the actor has made, which a restore would not find.
         self.loaded = dict(self.labels)
-        self._seen_first = set(self._seen)
 
     def is_own(self, module: object) -> bool:
         """Say whether the module of this name is the user's: not installed, or of the package of the actor's class."""
@@ -122,15 +123,17 @@ class Code:
         if id(root) not in self._seen:
             self.late.append(name)
             self._walk(root)
-        elif id(root) not in self._seen_first and name not in self.late and "." in name and name.endswith(":"):
-            self.unlisted.add(name.removesuffix(":"))
 
-    def is_of_late_module(self, label: str) -> bool:
-        """Say whether a variable is a global of a module that may have been first seen after a call had changed it."""
-        scope = self._scopes.get(label.rpartition(".")[0])
-        if scope is None or id(scope.names) in self.loaded:
-            return False
-        return scope.label != "__main__" and getattr(sys.modules.get(scope.label), "__dict__", None) is scope.names
+    def imported_by_calls(self) -> set[str]:
+        """Return the modules that import statements in functions name, and that loading the code has not imported.
+
+        Each is first seen after a call has used it, so the first values of its variables are not known.
+        """
+        return (self._in_statements & sys.modules.keys()) - self._at_start
+
+    def unlisted(self) -> set[str]:
+        """Return those that a walk has found through their package. A restore may not import them."""
+        return {name for name in self.imported_by_calls() if "." in name and f"{name}:" not in self.late}
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""
@@ -233,6 +236,10 @@ class Code:
         label = self._label(f"{function.__module__}.{function.__qualname__}", function)
         words = names_in(code)
         self.words |= words
+        for statement in uses(code).imports:
+            with contextlib.suppress(ImportError):  # a relative import outside of a package
+                module = importlib.util.resolve_name(statement.module, function.__globals__.get("__package__"))
+                self._in_statements.update([module], (f"{module}.{name}" for name in statement.names))
         self._words_by_function.setdefault(function.__name__, set()).update(words, code.co_freevars)
         self._add_names(self._globals(function.__globals__), words)
         attributes = self._scope(label, "function attribute", vars(function), vars(function).__setitem__)

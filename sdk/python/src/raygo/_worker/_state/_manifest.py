@@ -86,17 +86,21 @@ class Writer:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= set(filter(self._has_changed, initial))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
-        prefixes = tuple(f"{module}." for module in code.unlisted)
+        prefixes = tuple(f"{module}." for module in code.unlisted())
         unlisted = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
         recipes |= names.data_of(used.copied)
         return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)
 
     def _has_changed(self, label: str) -> bool:
-        names, value = self._names, self._names.code.variables[label].read()
-        if label in names.lazy and type(value) is ModuleType:
-            return False
-        # What looks like the first value of a late module's variable may be one that the actor has given it.
-        return names.code.is_of_late_module(label) or names.digest(value) != names.initial[label]
+        names = self._names
+        variable = names.code.variables[label]
+        value = variable.read()
+        if type(value) is ModuleType and f"{names.lazy.get(label)}.".startswith(f"{value.__name__}."):
+            return False  # The lazy import has only been used.
+        # What looks like the first value may be one that the actor has given it.
+        if variable.was_changed and label.rpartition(".")[0] in names.code.imported_by_calls():
+            return True
+        return names.digest(value) != names.initial[label]
 
 
 def of_other_code(checkpoint: Any, identity: bytes) -> Manifest | None:

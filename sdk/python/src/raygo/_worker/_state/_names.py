@@ -215,7 +215,7 @@ class Names:
         # The digests of the objects, by id(), and of the values of the variables, by label.
         self._digests: dict[int, bytes] = {}
         self.initial: dict[str, bytes] = {}
-        self.lazy: set[str] = set()  # the labels of the variables that began as a lazy import
+        self.lazy: dict[str, str] = {}  # what each variable that began as a lazy import has imported, by label
         self._labels: set[str] = set()
         self.add_new()
 
@@ -273,7 +273,8 @@ class Names:
             if label not in self.initial:
                 self.initial[label] = b"" if variable.is_new else self.digest(variable.read(), walk)
                 if type(variable.read()) is _lazy_imports.TYPE:
-                    self.lazy.add(label)
+                    module, names = _lazy_imports.statement_of(variable.read())
+                    self.lazy[label] = ".".join([module, *names])
                 owner, _, name = label.rpartition(".")
                 if variable.kind == "global" and not variable.is_new:
                     queue.append((f"{code.objects[owner].get('__name__')}.{name}", variable.read()))

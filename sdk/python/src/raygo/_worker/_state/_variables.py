@@ -102,6 +102,7 @@ class Variables:
             if watched.status is not _Status.LOST:
                 watched.status = self._judge(watched, value, can_pickle)
             if watched.status is _Status.KEPT:
+                watched.variable.was_changed = True
                 self.kept.append(watched.variable)
             watched.value = value if watched.status is _Status.UNCHANGED else ABSENT
         self._prepare_quick_look()
