@@ -1,54 +1,21 @@
 """Restores and upgrades of actors whose methods import the user's modules."""
 
-import sys
-
-import pytest
-from peers import Cluster, run, write
+from peers import Cluster, write
 
 GEO = """
-UNSET = object()
 CACHE = {}
 def lookup(key):
     return CACHE.setdefault(key, len(CACHE))
 """
 
-FILES = {"geo.py": GEO, "app/__init__.py": "", "app/geo.py": GEO}
+FILES = {"app/__init__.py": "", "app/geo.py": GEO}
 
 
-def test_a_module_is_watched_from_the_call_that_imports_it(tmp_path):
-    script = """
-        import raygo
-        @raygo.remote(checkpoint=True)
-        class Actor:
-            def __init__(self):
-                self.rows = [[n] for n in range(20_000)]  # Audits of so much are rare.
-            def add(self, is_rare):
-                if is_rare:
-                    import counts
-                    counts.N += 1
-                    return counts.N
-        actor = Actor.remote()
-        raygo.get([actor.add.remote(n >= 20) for n in range(23)])
-        raygo.kill(actor, no_restart=False)
-        print(raygo.get(actor.add.remote(True)))
-    """
-    write(tmp_path, {"counts.py": "N = 0", "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "4\n"
-
-
-@pytest.mark.parametrize(
-    "statement, is_moved_up, answer, warning",
-    [
-        ("from app import geo", True, 102, "app.geo.CACHE keeps its saved value"),
-        ("from app import geo", False, 100, "the saved value of app.geo.CACHE is lost"),
-    ],
-)
-def test_an_upgrade_says_what_has_become_of_a_filled_cache(statement, is_moved_up, answer, warning):
-    service = f"""
+def test_moving_the_import_of_a_package_s_module_to_the_top_keeps_its_cache():
+    service = """
 class Actor:
     def ask(self, key):
-        {statement}
-        self.last = geo.UNSET
+        from app import geo
         return geo.lookup(key) + """
     upgrade = """
         import raygo, service
@@ -63,13 +30,13 @@ class Actor:
         subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "later/main.py")], check=True)
         print(raygo.get(actor.ask.remote("c")))
     """
-    later = FILES | {"main.py": upgrade, "service.py": statement * is_moved_up + service + "100"}
+    later = FILES | {"main.py": upgrade, "service.py": "from app import geo" + service + "100"}
     with Cluster() as cluster:
         write(cluster.shared, FILES | {"service.py": service + "0"})
         write(cluster.shared / "later", later)
         done = cluster.add().drive(cluster.shared, script)
-    assert done.stdout == f"{answer}\n"
-    assert warning in done.stderr
+    assert done.stdout == "102\n"
+    assert "app.geo.CACHE keeps its saved value" in done.stderr
 
 
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():

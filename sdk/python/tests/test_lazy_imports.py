@@ -93,7 +93,7 @@ def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_nam
     write(tmp_path, {"store.py": "TOTAL = 0", "service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
     assert done.stdout == "1\n2\n"
-    assert done.stderr.count("lazy imports such as that of store.TOTAL are not followed") == 1
+    assert done.stderr.count("changes to the variables of store may be lost") == 1
 
 
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):

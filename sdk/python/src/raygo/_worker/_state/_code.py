@@ -41,7 +41,7 @@ class Variable:
     read: Callable[[], Any]
     write: Callable[[Any], object]
     is_new: bool = False  # the actor has added it to its scope
-    was_changed: bool = False  # An audit has seen that, even if the actor has undone it since.
+    has_varied: bool = False  # An audit has seen other content, even if the actor has undone that since.
 
 
 @dataclass(eq=False)
@@ -68,9 +68,8 @@ class Code:
         self.words: set[str] = set()
         # The importable modules and classes that were found after the first walk, as `pkgutil.resolve_name` takes them.
         self.late: list[str] = []
-        # What lazy imports stand for, apart from a library's modules. They are not followed, since importing one early
-        # would change the program. So the first use of such a name counts as a change by the actor.
-        self.lazy_imports: set[str] = set()
+        # The user's modules behind lazy imports. They are not followed: importing one early would change the program.
+        self.lazy_modules: set[str] = set()
         self.unassigned: list[str] = []  # the labels for which `assign` has found no place
         self._package = str(cls.__module__).partition(".")[0]
         self._scopes: dict[str, Scope] = {}
@@ -79,7 +78,6 @@ class Code:
         self._modules: list[Scope] = []  # those whose attributes the code may use
         self._imported: set[str] = set()
         self._at_start = set(sys.modules.copy())
-        self._in_statements: set[str] = set()  # what the functions import: modules, and names that may be modules
         self._words_by_function: dict[str, set[str]] = {}
         self._methods: dict[int, dict[str, FunctionType]] = {}  # of each class, by id()
         self._seen: dict[int, Any] = {}
@@ -129,11 +127,13 @@ class Code:
 
         Each is first seen after a call has used it, so the first values of its variables are not known.
         """
-        return (self._in_statements & sys.modules.keys()) - self._at_start
-
-    def unlisted(self) -> set[str]:
-        """Return those that a walk has found through their package. A restore may not import them."""
-        return {name for name in self.imported_by_calls() if "." in name and f"{name}:" not in self.late}
+        named = set()
+        for function in (each for each in self.objects.values() if type(each) is FunctionType):
+            for statement in uses(function.__code__).imports:
+                with contextlib.suppress(ImportError):  # a relative import outside of a package
+                    module = importlib.util.resolve_name(statement.module, function.__globals__.get("__package__"))
+                    named |= {module, *(f"{module}.{name}" for name in statement.names)}
+        return (named & sys.modules.keys()) - self._at_start
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""
@@ -147,8 +147,8 @@ class Code:
         self._imported = names
 
     def has_new_names(self) -> bool:
-        """Say cheaply whether `add_new_names` or `add_imported` may find any."""
-        return len(sys.modules) != len(self._imported) or sum(map(len, self._namespaces)) != self._name_count
+        """Say cheaply whether `add_new_names` may find any."""
+        return sum(map(len, self._namespaces)) != self._name_count
 
     def add_new_names(self) -> None:
         """Make variables of the names that the actor has added to the scopes."""
@@ -198,9 +198,9 @@ class Code:
             if self.is_own(value.__name__):
                 self._modules.append(self._globals(vars(value)))
         elif kind is _lazy_imports.TYPE:
-            module, names = _lazy_imports.statement_of(value)
-            if names or module.partition(".")[0] == self._package or find_own(module):
-                self.lazy_imports.add(".".join([module, *names]))
+            module, _ = _lazy_imports.statement_of(value)
+            if module.partition(".")[0] == self._package or find_own(module):
+                self.lazy_modules.add(module)
         elif kind in WRAPPED:
             self._queue += ((path, getattr(value, name)) for name in WRAPPED[kind])
         elif kind in (list, tuple):
@@ -236,10 +236,6 @@ class Code:
         label = self._label(f"{function.__module__}.{function.__qualname__}", function)
         words = names_in(code)
         self.words |= words
-        for statement in uses(code).imports:
-            with contextlib.suppress(ImportError):  # a relative import outside of a package
-                module = importlib.util.resolve_name(statement.module, function.__globals__.get("__package__"))
-                self._in_statements.update([module], (f"{module}.{name}" for name in statement.names))
         self._words_by_function.setdefault(function.__name__, set()).update(words, code.co_freevars)
         self._add_names(self._globals(function.__globals__), words)
         attributes = self._scope(label, "function attribute", vars(function), vars(function).__setitem__)

@@ -85,13 +85,12 @@ class Losses:
             )
 
     def of_lazy_imports(self) -> None:
-        """Warn once of what the actor's code imports lazily."""
-        if self._code.lazy_imports:
+        """Warn once of the user's modules that the actor's code imports lazily."""
+        if self._code.lazy_modules:
             self.warn(
                 "lazy import",
-                f"lazy imports such as that of {min(self._code.lazy_imports)} are not followed, so a restore may lose "
-                "or copy their values, and an upgrade may keep old ones. In an actor's code, use `lazy` only for "
-                "whole modules of libraries",
+                f"lazy imports are not followed, so changes to the variables of {min(self._code.lazy_modules)} may be "
+                "lost, and an upgrade may keep its old settings. Import your own modules without `lazy`",
             )
 
     def of_unassigned(self) -> None:
@@ -106,13 +105,7 @@ class Losses:
     def of_unchecked(self, labels: list[str]) -> None:
         """Warn of the saved values that an upgrade has kept although the new code may edit them."""
         for label in labels:
-            key = f"the upgrade of {label}"
-            self.told.discard(key)  # Each upgrade may bring another edit.
-            self.warn(
-                key,
-                f"{label} keeps its saved value, even if the new code edits it. To have upgrades check that, import "
-                "its module at the top",
-            )
+            self.warn(f"the upgrade of {label}", f"{label} keeps its saved value, even if the new code edits it")
 
     def of_values(self, suspects: dict[Loss, list[Any]], owners: Iterable[Any], found: Fields) -> None:
         """Warn of the values that the pickler has noted. `owners` have the memory of the arrays that it has met."""

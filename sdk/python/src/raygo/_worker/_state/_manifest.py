@@ -39,7 +39,7 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # The labels in the modules of `Code.unlisted`, whose values a restore of the same code may lose.
+    # Those of `changed` in modules that calls have imported, and that `Code.late` lacks. A restore may lose them.
     unlisted: frozenset[str] = frozenset()
 
 
@@ -79,26 +79,27 @@ class Writer:
         values = {label: code.objects[label] for label in used.objects if type(code.objects[label]) is not dict}
         classes = {label: _names.outline(value) for label, value in values.items() if issubclass(type(value), type)}
         classes |= {f"{cls.__module__}:{cls.__qualname__}": _names.outline(cls) for cls in used.importable}
-        changed = None
+        changed, unlisted = None, frozenset[str]()
         if self.is_last:
             known = [*_names.used_by_methods(code.cls), *_names.with_defaults(code.cls)]
             classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
-            changed |= set(filter(self._has_changed, initial))
+            late = code.imported_by_calls()
+            changed |= {label for label in initial if self._has_changed(label, late)}
+            prefixes = tuple(f"{module}." for module in late if "." in module and f"{module}:" not in code.late)
+            unlisted = frozenset(label for label in changed if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
-        prefixes = tuple(f"{module}." for module in code.unlisted())
-        unlisted = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
         recipes |= names.data_of(used.copied)
         return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)
 
-    def _has_changed(self, label: str) -> bool:
+    def _has_changed(self, label: str, late: set[str]) -> bool:
         names = self._names
         variable = names.code.variables[label]
         value = variable.read()
         if type(value) is ModuleType and f"{names.lazy.get(label)}.".startswith(f"{value.__name__}."):
             return False  # The lazy import has only been used.
         # What looks like the first value may be one that the actor has given it.
-        if variable.was_changed and label.rpartition(".")[0] in names.code.imported_by_calls():
+        if variable.has_varied and label.rpartition(".")[0] in late:
             return True
         return names.digest(value) != names.initial[label]
 

@@ -76,7 +76,7 @@ class State:
             loaded = upgrade.load(data, buffers)
         finally:
             _rebuild.upgrade = None
-        self._code.unassigned = upgrade.lost  # New code may do without the others, and `Upgrade` has judged that.
+            self._code.unassigned.clear()  # New code may do without them, and `Upgrade` has judged that.
         self._losses.of_unchecked(upgrade.unchecked)
         return loaded
 

@@ -53,9 +53,7 @@ class Upgrade:
         # constants, by label.
         self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
-        # The changed values of `Manifest.unlisted`: those that stay, and those that have no place.
-        self.unchecked: list[str] = []
-        self.lost: list[str] = []
+        self.unchecked: list[str] = []  # see `_goes_unchecked`
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -167,8 +165,6 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
-        if label in self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
-            return None  # Its module may not be imported yet.
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
@@ -195,11 +191,8 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
-            if not self._may_have_changed(label):
-                return
-            if label not in self._saved.unlisted:
+            if self._may_have_changed(label):
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
-            self.lost.append(label)
             return
         (target,) = existing
         if initial and self._names.initial.get(target) != initial and not self._stays(label, target):
@@ -236,8 +229,8 @@ class Upgrade:
             )
 
     def _goes_unchecked(self, label: str) -> bool:
-        """Say whether a refusal would lose a changed value, and note it if so. A refusal restores the old code."""
-        if label not in self._saved.unlisted or not self._may_have_changed(label):
+        """Say whether a refusal could lose a changed value, and note it if so. A refusal restores the old code."""
+        if label not in self._saved.unlisted:
             return False
         self.unchecked.append(label)
         return True

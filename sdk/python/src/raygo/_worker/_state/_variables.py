@@ -102,7 +102,6 @@ class Variables:
             if watched.status is not _Status.LOST:
                 watched.status = self._judge(watched, value, can_pickle)
             if watched.status is _Status.KEPT:
-                watched.variable.was_changed = True
                 self.kept.append(watched.variable)
             watched.value = value if watched.status is _Status.UNCHANGED else ABSENT
         self._prepare_quick_look()
@@ -111,6 +110,7 @@ class Variables:
         now = _fingerprint.of(value, self._code)
         is_large = now.size > MAX_KEPT
         looks_the_same = now == watched.fingerprint and _length(value) == watched.length
+        watched.variable.has_varied |= not looks_the_same
         # Two markers look the same. A large value that does is a copy.
         if watched.status is _Status.UNCHANGED and looks_the_same and (value is watched.value or is_large):
             return _Status.UNCHANGED
