@@ -100,3 +100,27 @@ def test_a_module_that_is_imported_at_the_top_stays_checked_if_fields_have_its_n
         for name, output in ("N", "1\n"), ("LAST", "True\n2\n"):
             write(cluster.shared, {"app/db/orders.py": orders.replace("N", name)})
             assert peer.drive(cluster.shared, script).stdout == output
+
+
+def test_an_upgrade_keeps_a_late_class_attribute_and_a_helper_s_global_that_are_back_at_a_seen_value():
+    service = """
+        class Actor:
+            def use(self, name):
+                import models
+                last = models.Settings.active, models.state.ACTIVE
+                models.Settings.active = models.state.ACTIVE = name
+                return *last, VERSION
+    """
+    script = """
+        import raygo, service
+        remote = raygo.remote(checkpoint=True, name="a", namespace="n", lifetime="detached", get_if_exists=True)
+        actor = raygo.upgrade(remote(service.Actor).remote(), remote(service.Actor))
+        print(*raygo.get([actor.use.remote(name) for name in ("v1", "v2", "v1")])[0])
+    """
+    models = "import state\nclass Settings:\n    active = None"
+    with Cluster() as cluster:
+        peer = cluster.add()
+        write(cluster.shared, {"models.py": models, "state.py": "ACTIVE = None"})
+        for version, output in ("1", "None None 1\n"), ("22", "v1 v1 22\n"):
+            write(cluster.shared, {"service.py": service.replace("VERSION", version)})
+            assert peer.drive(cluster.shared, script).stdout == output

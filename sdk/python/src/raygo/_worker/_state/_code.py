@@ -41,7 +41,8 @@ class Variable:
     read: Callable[[], Any]
     write: Callable[[Any], object]
     is_new: bool = False  # the actor has added it to its scope
-    has_varied: bool = False  # An audit has seen other content, even if the actor has undone that since.
+    is_seen_late: bool = False  # A call may have changed it before its first value was noted.
+    was_changed: bool = False  # since then, even if the actor has undone that
 
 
 @dataclass(eq=False)
@@ -123,10 +124,7 @@ class Code:
             self._walk(root)
 
     def imported_by_calls(self) -> set[str]:
-        """Return the modules that import statements in functions name, and that loading the code has not imported.
-
-        Each is first seen after a call has used it, so the first values of its variables are not known.
-        """
+        """Return the modules that import statements in functions name, and that loading the code has not brought."""
         named = set()
         for function in (each for each in self.objects.values() if type(each) is FunctionType):
             for statement in uses(function.__code__).imports:

@@ -84,22 +84,22 @@ class Writer:
             known = [*_names.used_by_methods(code.cls), *_names.with_defaults(code.cls)]
             classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
-            late = code.imported_by_calls()
-            changed |= {label for label in initial if self._has_changed(label, late)}
-            prefixes = tuple(f"{module}." for module in late if "." in module and f"{module}:" not in code.late)
+            changed |= set(filter(self._has_changed, initial))
+            in_packages = (module for module in code.imported_by_calls() if "." in module)
+            prefixes = tuple(f"{module}." for module in in_packages if f"{module}:" not in code.late)
             unlisted = frozenset(label for label in changed if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)
         return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)
 
-    def _has_changed(self, label: str, late: set[str]) -> bool:
+    def _has_changed(self, label: str) -> bool:
         names = self._names
         variable = names.code.variables[label]
         value = variable.read()
         if type(value) is ModuleType and f"{names.lazy.get(label)}.".startswith(f"{value.__name__}."):
             return False  # The lazy import has only been used.
-        # What looks like the first value may be one that the actor has given it.
-        if variable.has_varied and label.rpartition(".")[0] in late:
+        # What looks like the first value may be the actor's. But those of a caller's script come anew with each call.
+        if variable.is_seen_late and variable.was_changed and not label.startswith("__main__"):
             return True
         return names.digest(value) != names.initial[label]
 

@@ -133,7 +133,7 @@ class State:
         self._code.add_new_names()
         self._code.add_imported()
         self._losses.of_lazy_imports()
-        self._variables.watch_new()
+        self._variables.watch_new(is_after_call=True)
         fields = _losses.fields(instance)
         shared = self._variables.mutable_values() & fields.keys()
         if shared:
@@ -149,7 +149,7 @@ class State:
         self._is_audit_needed = bool(self._pickler.unknown)
         while self._pickler.unknown:
             self._code.add_late(self._pickler.unknown.pop())
-        self._variables.watch_new()
+        self._variables.watch_new(is_after_call=True)
         self._names.add_new()
 
         earliest = time.monotonic() - _AUDIT_BURST / _AUDIT_SHARE

@@ -191,6 +191,8 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
+            if label in self._saved.unlisted:
+                raise MismatchError(f"the actor has changed {label}: keep its name, and import its module at the top")
             if self._may_have_changed(label):
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return

@@ -55,11 +55,12 @@ class Variables:
         self.watch_new()
         self._prepare_quick_look()
 
-    def watch_new(self) -> None:
+    def watch_new(self, is_after_call: bool = False) -> None:
         """Note the present values of the variables that the code has gained."""
         for label, variable in self._code.variables.items():
             if label not in self._watched:
                 self._watched[label] = _Watched(variable, self._code)
+                variable.is_seen_late = is_after_call
 
     def mutable_values(self) -> set[int]:
         """Return the id() of each value that the instance could change by way of a field."""
@@ -102,6 +103,7 @@ class Variables:
             if watched.status is not _Status.LOST:
                 watched.status = self._judge(watched, value, can_pickle)
             if watched.status is _Status.KEPT:
+                watched.variable.was_changed = True
                 self.kept.append(watched.variable)
             watched.value = value if watched.status is _Status.UNCHANGED else ABSENT
         self._prepare_quick_look()
@@ -110,7 +112,6 @@ class Variables:
         now = _fingerprint.of(value, self._code)
         is_large = now.size > MAX_KEPT
         looks_the_same = now == watched.fingerprint and _length(value) == watched.length
-        watched.variable.has_varied |= not looks_the_same
         # Two markers look the same. A large value that does is a copy.
         if watched.status is _Status.UNCHANGED and looks_the_same and (value is watched.value or is_large):
             return _Status.UNCHANGED
