@@ -105,7 +105,9 @@ class Losses:
     def of_unchecked(self, labels: list[str]) -> None:
         """Warn of the saved values that an upgrade has kept although the new code may edit them."""
         for label in labels:
-            self.warn(f"the upgrade of {label}", f"{label} keeps its saved value, even if the new code edits it")
+            key = f"the upgrade of {label}"
+            self.told.discard(key)  # Each upgrade may bring another edit.
+            self.warn(key, f"{label} keeps its saved value, even if the new code edits it")
 
     def of_values(self, suspects: dict[Loss, list[Any]], owners: Iterable[Any], found: Fields) -> None:
         """Warn of the values that the pickler has noted. `owners` have the memory of the arrays that it has met."""
