@@ -8,7 +8,7 @@ def lookup(key):
     return CACHE.setdefault(key, len(CACHE))
 """
 
-FILES = {"stats.py": "CALLS = []", "app/__init__.py": "", "app/geo.py": GEO}
+FILES = {"app/__init__.py": "", "app/geo.py": GEO}
 
 
 def test_moving_the_import_of_a_package_s_module_to_the_top_keeps_its_cache():
@@ -16,8 +16,6 @@ def test_moving_the_import_of_a_package_s_module_to_the_top_keeps_its_cache():
 class Actor:
     def ask(self, key):
         from app import geo
-        import stats
-        stats.CALLS.append(key)
         return geo.lookup(key) + """
     upgrade = """
         import raygo, service

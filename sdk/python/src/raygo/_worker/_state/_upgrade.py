@@ -231,8 +231,8 @@ class Upgrade:
             )
 
     def _goes_unchecked(self, label: str) -> bool:
-        """Say whether a saved value stays because any refusal could lose some, by restoring the old code."""
-        if not self._saved.unlisted:
+        """Say whether a refusal could lose a changed value, and note it if so. A refusal restores the old code."""
+        if label not in self._saved.unlisted:
             return False
         self.unchecked.append(label)
         return True
