@@ -135,6 +135,18 @@ def has_name(function: Any) -> bool:
     return found is function and not _travels_by_value(module)
 
 
+def is_bound_to_copied_class(function: FunctionType) -> bool:
+    """Say whether a method has a name, but calls `super()` for a class that travels by value, as after `@ray.remote`.
+
+    The method of that name belongs to the module's class, and would refuse the instances of the copy.
+    """
+    inner = vars(function).get("__wrapped__", function)
+    if type(inner) is not FunctionType or "__class__" not in inner.__code__.co_freevars or not has_name(function):
+        return False
+    cells = dict(zip(inner.__code__.co_freevars, inner.__closure__ or (), strict=True))
+    return not has_name(cells["__class__"].cell_contents)
+
+
 def is_imported(module: ModuleType) -> bool:
     """Say whether another process imports a module, and gets no copy of its globals."""
     return sys.modules.get(module.__name__) is module and not _travels_by_value(module.__name__)
