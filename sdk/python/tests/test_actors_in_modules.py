@@ -7,7 +7,8 @@ from peers import run, write
 
 def test_methods_call_super(tmp_path):
     service = """
-        import functools, raygo
+        import functools, raygo, threading
+        LOCK = threading.Lock()  # A copy of the globals could not have this.
         def logged(method):
             @functools.wraps(method)
             def wrapper(self): return method(self)
@@ -19,7 +20,8 @@ def test_methods_call_super(tmp_path):
         @raygo.remote(checkpoint=True)
         class Actor(Base):
             def __init__(self): super().__init__()
-            def plain(self): return super().plain() + 1
+            def plain(self):
+                with LOCK: return super().plain() + 1
             @logged
             def wrapped(self): return super().wrapped() + 2
     """

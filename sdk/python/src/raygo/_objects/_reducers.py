@@ -18,7 +18,7 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _tensors
+from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _super, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -135,18 +135,6 @@ def has_name(function: Any) -> bool:
     return found is function and not _travels_by_value(module)
 
 
-def is_bound_to_copied_class(function: FunctionType) -> bool:
-    """Say whether a method has a name, but calls `super()` for a class that travels by value, as after `@ray.remote`.
-
-    The method of that name belongs to the module's class, and would refuse the instances of the copy.
-    """
-    inner = vars(function).get("__wrapped__", function)
-    if type(inner) is not FunctionType or "__class__" not in inner.__code__.co_freevars or not has_name(function):
-        return False
-    cells = dict(zip(inner.__code__.co_freevars, inner.__closure__ or (), strict=True))
-    return not has_name(cells["__class__"].cell_contents)
-
-
 def is_imported(module: ModuleType) -> bool:
     """Say whether another process imports a module, and gets no copy of its globals."""
     return sys.modules.get(module.__name__) is module and not _travels_by_value(module.__name__)
@@ -178,7 +166,10 @@ def _cached_property(value: Any) -> Any:
 
 
 def of_function(function: Any) -> Any:
-    """Reduce what `functools.singledispatch` made. Its cache holds weak references, which cannot be pickled."""
+    """Reduce a method that needs `_super`, and what `functools.singledispatch` made, which holds weak references."""
+    cls = _super.class_of(function) if "." in function.__qualname__ and has_name(function) else None
+    if cls is not None and not has_name(cls):
+        return _super.method_for, (f"{function.__module__}:{function.__qualname__}", cls)
     if function.__code__ is not _DISPATCHING or has_name(function):
         return NotImplemented
     return functools.singledispatch, (function.__wrapped__,), dict(function.registry), None, None, _register

@@ -75,8 +75,6 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         """Say how a value is pickled, or return NotImplemented."""
         cls: Any = type(value)
         if cls is FunctionType:
-            if _reducers.is_bound_to_copied_class(value):
-                return _repeatable.of_function(self._dynamic_function_reduce(value))
             reduced = _reducers.of_function(value)
             return _repeatable.of_function(super().reducer_override(value)) if reduced is NotImplemented else reduced
         if issubclass(cls, type):

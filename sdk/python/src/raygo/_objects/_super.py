@@ -1,0 +1,50 @@
+"""Lets a method that is sent by name call `super()` in a class that travels by value, as after `@ray.remote`.
+
+The method of that name belongs to the module's class, and would refuse the instances of the copy. So the receiver makes
+one that has the module's code and globals, and the copy as its class.
+"""
+
+from __future__ import annotations
+
+import functools
+import pkgutil
+from types import CellType, FunctionType
+from typing import Any
+
+
+def class_of(function: FunctionType) -> type | None:
+    """Return the class for which a method, or the one inside a decorator's wrapper, calls `super()`."""
+    inner = vars(function).get("__wrapped__", function)
+    if type(inner) is not FunctionType or "__class__" not in inner.__code__.co_freevars:
+        return None
+    cls: type = (inner.__closure__ or ())[inner.__code__.co_freevars.index("__class__")].cell_contents
+    return cls
+
+
+def method_for(name: str, cls: type) -> FunctionType:
+    """Return the method of a name such as "module:Class.method", for a copy of its class."""
+    function = pkgutil.resolve_name(name)
+    inner = vars(function).get("__wrapped__", function)
+    method = _with_captured(inner, class_of(inner), cls)
+    if inner is function:
+        return method
+    wrapper = _with_captured(function, inner, method)
+    vars(wrapper)["__wrapped__"] = method
+    return wrapper
+
+
+def _with_captured(function: FunctionType, old: Any, new: Any) -> FunctionType:
+    """Copy a function, with another value in those variables of its closure that have `old`."""
+    closure = tuple(CellType(new) if _holds(cell, old) else cell for cell in function.__closure__ or ())
+    copy = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, closure)
+    copy.__kwdefaults__ = function.__kwdefaults__
+    functools.update_wrapper(copy, function)
+    del vars(copy)["__wrapped__"]
+    return copy
+
+
+def _holds(cell: CellType, value: Any) -> bool:
+    try:
+        return cell.cell_contents is value
+    except ValueError:  # The variable is not set.
+        return False
