@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 import pytest
+from peers import run, write
 from waiting import DEADLINE, eventually, is_gone
 
 import raygo
@@ -257,3 +258,26 @@ def test_workers_hide_the_packages_that_the_driver_hides(tmp_path):
 def test_a_detached_job_without_a_peer_says_what_it_needs():
     with pytest.raises(ConnectionError, match="a detached job needs a peer"):
         raygo.init(detached=True)
+
+
+def test_ctrl_c_is_not_lost_while_a_ref_is_dropped(tmp_path):
+    script = """
+        import raygo, signal, sys, time
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        ref = raygo.put(1)
+        session = type(ref._entry.session)
+        tick_soon = session.tick_soon
+        def interrupted(self):
+            if sys._getframe(1).f_code is not raygo.ObjectRef.__del__.__code__:
+                return tick_soon(self)
+            session.tick_soon = tick_soon
+            signal.raise_signal(signal.SIGINT)
+        session.tick_soon = interrupted
+        try:
+            del ref
+            time.sleep(30)
+        except KeyboardInterrupt:
+            print("interrupted")
+    """
+    write(tmp_path, {"main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "interrupted\n"

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import _thread
 import os
+import signal
 import threading
+import time
 import weakref
 from collections.abc import Callable, Generator, Iterator
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeVar, cast
@@ -24,6 +27,7 @@ T = TypeVar("T", covariant=True)
 # The ID of the ref that names no object.
 _NIL = b"\xff" * _wire.OBJECT_ID
 _STREAM = b"\xff\xff\xff\xfe"  # the index that stands for a whole stream
+_INTERRUPT_DELAY = 0.01  # seconds
 
 
 class _Pickling(threading.local):
@@ -33,6 +37,16 @@ class _Pickling(threading.local):
 
 
 pickling = _Pickling()
+
+
+def _interrupt_again() -> None:
+    """Repeat a Ctrl-C that has hit a finalizer, whose exceptions Python ignores. The finalizer must end first."""
+
+    def interrupt() -> None:
+        time.sleep(_INTERRUPT_DELAY)
+        os.kill(os.getpid(), signal.SIGINT)
+
+    _thread.start_new_thread(interrupt, ())  # `threading` takes locks that this thread may hold
 
 
 class ID(bytes):
@@ -69,10 +83,14 @@ class ObjectRef(Generic[T]):
     def __del__(self) -> None:
         try:
             entry = self._entry
+            entry.session.dropped.append(entry)
+            entry.session.tick_soon()
         except AttributeError:  # __init__ raised
             return
-        entry.session.dropped.append(entry)
-        entry.session.tick_soon()
+        except KeyboardInterrupt:
+            if signal.getsignal(signal.SIGINT) is not signal.default_int_handler:
+                raise  # Another handler must not run twice for one signal.
+            _interrupt_again()
 
     def binary(self) -> bytes:
         """Return the object's ID, 24 bytes."""
