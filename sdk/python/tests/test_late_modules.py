@@ -10,33 +10,64 @@ def lookup(key):
 
 FILES = {"app/__init__.py": "", "app/geo.py": GEO}
 
-
-def test_moving_the_import_of_a_package_s_module_to_the_top_keeps_its_cache():
-    service = """
+SERVICE = """
 class Actor:
     def ask(self, key):
         from app import geo
         return geo.lookup(key) + """
+
+
+def upgraded(files, later):
+    """Ask an actor twice, upgrade it to other files, and ask it again."""
+    start = """
+        import os, raygo, service, subprocess, sys
+        raygo.init(namespace="n")
+        actor = raygo.remote(checkpoint=True, name="actor")(service.Actor).remote()
+        raygo.get([actor.ask.remote(key) for key in "ab"])
+        subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "later/main.py")])
+        print(raygo.get(actor.ask.remote("c")))
+    """
     upgrade = """
         import raygo, service
         raygo.init(namespace="n")
         raygo.upgrade(raygo.get_actor("actor"), raygo.remote(service.Actor))
     """
-    script = """
-        import os, raygo, service, subprocess, sys
-        raygo.init(namespace="n")
-        actor = raygo.remote(checkpoint=True, name="actor")(service.Actor).remote()
-        raygo.get([actor.ask.remote(key) for key in "ab"])
-        subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "later/main.py")], check=True)
-        print(raygo.get(actor.ask.remote("c")))
-    """
-    later = FILES | {"main.py": upgrade, "service.py": "from app import geo" + service + "100"}
     with Cluster() as cluster:
-        write(cluster.shared, FILES | {"service.py": service + "0"})
-        write(cluster.shared / "later", later)
-        done = cluster.add().drive(cluster.shared, script)
+        write(cluster.shared, files)
+        write(cluster.shared / "later", files | later | {"main.py": upgrade})
+        return cluster.add().drive(cluster.shared, start)
+
+
+def test_moving_the_import_of_a_package_s_module_to_the_top_keeps_its_cache():
+    done = upgraded(FILES | {"service.py": SERVICE + "0"}, {"service.py": "from app import geo" + SERVICE + "100"})
     assert done.stdout == "102\n"
     assert "app.geo.CACHE keeps its saved value" in done.stderr
+
+
+def test_that_also_keeps_what_the_module_has_put_into_another():
+    geo = "from app import store\ndef lookup(key):\n    return store.IDS.setdefault(key, len(store.IDS))"
+    files = FILES | {"app/geo.py": geo, "app/store.py": "IDS = {}", "service.py": SERVICE + "0"}
+    assert upgraded(files, {"service.py": "from app import geo" + SERVICE + "100"}).stdout == "102\n"
+
+
+def test_no_edit_of_a_changed_table_causes_a_refusal_that_would_lose_the_cache():
+    service = SERVICE.replace("        return", "        SEEN.append(key)\n        return")
+    files = FILES | {"service.py": "SEEN = []" + service + "0"}
+    done = upgraded(files, {"service.py": "from app import geo\nSEEN = ['z']" + service + "100"})
+    assert done.stdout == "102\n"
+    assert "service.SEEN keeps its saved value" in done.stderr
+
+
+def test_an_upgrade_that_leaves_the_import_in_the_method_goes_on_and_warns():
+    done = upgraded(FILES | {"service.py": SERVICE + "0"}, {"service.py": SERVICE + "100"})
+    assert done.stdout == "100\n"
+    assert "the saved value of app.geo.CACHE is lost" in done.stderr
+
+
+def test_a_refusal_names_what_its_restore_may_lose():
+    service = SERVICE.replace("        return", "        SEEN.append(key)\n        return")
+    done = upgraded(FILES | {"service.py": "SEEN = []" + service + "0"}, {"service.py": SERVICE + "100"})
+    assert "The restore of the old code may lose app.geo.CACHE" in done.stderr
 
 
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():

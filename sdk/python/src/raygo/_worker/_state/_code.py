@@ -123,15 +123,23 @@ class Code:
             self.late.append(name)
             self._walk(root)
 
-    def imported_by_calls(self) -> set[str]:
-        """Return the modules that import statements in functions name, and that loading the code has not brought."""
+    def unlisted_modules(self) -> set[str]:
+        """Return the modules that a restore may not import.
+
+        `late` lacks one that a function takes from a package, so a restore leaves that out, with what it imports.
+        """
+        listed = self._at_start | {name.partition(":")[0] for name in self.late}
+        unlisted = {scope.label for scope in self._scopes.values() if scope.label in sys.modules} - listed
+        return unlisted if any("." in module for module in unlisted & self._named_by_imports()) else set()
+
+    def _named_by_imports(self) -> set[str]:
         named = set()
         for function in (each for each in self.objects.values() if type(each) is FunctionType):
             for statement in uses(function.__code__).imports:
                 with contextlib.suppress(ImportError):  # a relative import outside of a package
                     module = importlib.util.resolve_name(statement.module, function.__globals__.get("__package__"))
                     named |= {module, *(f"{module}.{name}" for name in statement.names)}
-        return (named & sys.modules.keys()) - self._at_start
+        return named
 
     def add_imported(self) -> None:
         """Walk the user's modules that functions have imported since the last look."""

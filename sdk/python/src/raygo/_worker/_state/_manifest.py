@@ -39,7 +39,7 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # Those of `changed` in modules that calls have imported, and that `Code.late` lacks. A restore may lose them.
+    # Those of `changed` in `Code.unlisted_modules`. A restore may lose them, and a refused upgrade ends in a restore.
     unlisted: frozenset[str] = frozenset()
 
 
@@ -85,8 +85,7 @@ class Writer:
             classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= set(filter(self._has_changed, initial))
-            in_packages = (module for module in code.imported_by_calls() if "." in module)
-            prefixes = tuple(f"{module}." for module in in_packages if f"{module}:" not in code.late)
+            prefixes = tuple(f"{module}." for module in code.unlisted_modules())
             unlisted = frozenset(label for label in changed if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)

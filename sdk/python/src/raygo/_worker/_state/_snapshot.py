@@ -74,9 +74,15 @@ class State:
         upgrade = _rebuild.upgrade = Upgrade(self._names, manifest, keywords)
         try:
             loaded = upgrade.load(data, buffers)
+        except _manifest.MismatchError as error:
+            if not manifest.unlisted:
+                raise
+            lost = ", ".join(sorted(manifest.unlisted))
+            raise _manifest.MismatchError(f"{error}. The restore of the old code may lose {lost}") from error
         finally:
             _rebuild.upgrade = None
             self._code.unassigned.clear()  # New code may do without them, and `Upgrade` has judged that.
+        self._code.unassigned += upgrade.lost
         self._losses.of_unchecked(upgrade.unchecked)
         return loaded
 

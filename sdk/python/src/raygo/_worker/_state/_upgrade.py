@@ -54,6 +54,7 @@ class Upgrade:
         self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
         self.unchecked: list[str] = []  # see `_goes_unchecked`
+        self.lost: list[str] = []  # the variables that have no place here, and would have none after a refusal either
 
     def load(self, data: Any, buffers: Any) -> Any:
         """Return the saved instance."""
@@ -165,6 +166,9 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
+        if self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
+            self.unchecked.append(label)  # It may be of a module that neither this code nor a restore imports.
+            return None
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
@@ -192,8 +196,8 @@ class Upgrade:
             existing = targets  # the actor has made it
         if len(existing) != 1:
             if label in self._saved.unlisted:
-                raise MismatchError(f"the actor has changed {label}: keep its name, and import its module at the top")
-            if self._may_have_changed(label):
+                self.lost.append(label)
+            elif self._may_have_changed(label):
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
             return
         (target,) = existing
@@ -231,8 +235,8 @@ class Upgrade:
             )
 
     def _goes_unchecked(self, label: str) -> bool:
-        """Say whether a refusal could lose a changed value, and note it if so. A refusal restores the old code."""
-        if label not in self._saved.unlisted:
+        """Say whether a changed value stays although the new code has another, since a refusal could lose values."""
+        if not self._saved.unlisted or not self._may_have_changed(label):
             return False
         self.unchecked.append(label)
         return True
