@@ -36,7 +36,12 @@ def method_for(name: str, cls: type) -> FunctionType:
 def _with_captured(function: FunctionType, old: Any, new: Any) -> FunctionType:
     """Copy a function, with another value in those variables of its closure that have `old`."""
     closure = tuple(CellType(new) if _holds(cell, old) else cell for cell in function.__closure__ or ())
-    copy = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, closure)
+    return remade(function, function.__globals__, closure)
+
+
+def remade(function: FunctionType, scope: dict[str, Any], closure: tuple[CellType, ...] | None) -> FunctionType:
+    """Copy a function, with these globals and this closure. The copy lacks `__wrapped__`."""
+    copy = FunctionType(function.__code__, scope, None, function.__defaults__, closure)
     copy.__kwdefaults__ = function.__kwdefaults__
     functools.update_wrapper(copy, function)
     del vars(copy)["__wrapped__"]

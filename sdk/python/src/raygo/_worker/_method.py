@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import contextvars
+import sys
 from time import monotonic_ns
 from typing import Any
 
-from raygo._objects import _errors
+from raygo._objects import _errors, _reducers
 from raygo._objects._attempt import Attempt
 from raygo._protocol import _wire
 from raygo._worker._checkpoints import INDEX, Saver
@@ -95,6 +96,7 @@ class Constructor(Call):
         """Return the class, and the positional arguments and keywords of its constructor."""
         function, args, kwargs = self._begin()
         self._stored.clear()  # the peer keeps them in place until the actor ends
+        _join_with_modules(function.call)
         return function.call, args, kwargs
 
     def checkpoint(self) -> bytes:
@@ -124,3 +126,15 @@ class Constructor(Call):
             return self.fail_with(failure)
         self._outcomes[:] = [self._outcome(0, None)]
         return self._result(_wire.STATUS_OK, monotonic_ns())
+
+
+def _join_with_modules(cls: Any) -> None:
+    """Join each copy of a module's decorated class, among a class and its bases. Ray's libraries do not need that."""
+    for base in cls.__mro__:
+        if not _reducers.is_copy(base) or str(base.__module__).partition(".")[0] in ("ray", "raygo"):
+            continue
+        decorated = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
+        if "_ray_template" in getattr(decorated, "__dict__", {}):
+            from raygo._worker import _module_class  # other actors start faster without it
+
+            _module_class.join(base, decorated)
