@@ -80,19 +80,18 @@ def test_all_methods_see_a_global_that_one_assigns(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == "{'from driver'} [1]\n{'other'} [1]\n"
 
 
-def test_the_constructor_and_the_methods_share_containers_markers_and_class_variables(tmp_path):
+def test_the_constructor_and_the_methods_share_containers_and_markers(tmp_path):
     service = """
         import raygo
         MODELS, UNSET = {}, object()
         @raygo.remote(checkpoint=True)
         class Actor:
-            calls = 0
             def __init__(self):
                 MODELS["a"] = 1
                 self.value = UNSET
             def look(self):
-                Actor.calls += 1
-                return MODELS, self.value is UNSET, isinstance(self, Actor), self.calls
+                MODELS["a"] += 1
+                return MODELS, self.value is UNSET
     """
     script = """
         import raygo, service
@@ -103,7 +102,7 @@ def test_the_constructor_and_the_methods_share_containers_markers_and_class_vari
     """
     write(tmp_path, {"service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "{'a': 1} True True 1\n{'a': 1} True True 2\n"
+    assert done.stdout == "{'a': 2} True\n{'a': 3} True\n"
     assert "warning" not in done.stderr
 
 
@@ -123,4 +122,53 @@ def test_a_global_that_differs_between_processes_stays_apart_with_a_warning(tmp_
     write(tmp_path, {"service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
     assert done.stdout == "True\n"
-    assert "service.PID has two values" in done.stderr
+    assert "service.PID differs" in done.stderr
+
+
+def test_the_constructor_s_tasks_keep_the_driver_s_settings_and_a_large_table_stays_its_module_s(tmp_path):
+    service = """
+        import raygo
+        from store import TABLE, size
+        SETTING, STARTED = "default", False
+        @raygo.remote
+        def setting(): return SETTING
+        @raygo.remote
+        class Pool:
+            def __init__(self): self.first = setting.remote()
+            def grow(self): return setting.remote()
+            def ask(self): return raygo.get(self.first)
+        @raygo.remote
+        class Writer:
+            def __init__(self):
+                global STARTED
+                STARTED = bool(TABLE)
+            def add(self):
+                TABLE.append(0)
+                return STARTED, size()
+    """
+    script = """
+        import raygo, service
+        service.SETTING = "driver"
+        print(raygo.get([service.Pool.remote().ask.remote(), service.Writer.remote().add.remote()]))
+    """
+    store = "TABLE = list(range(20000))\ndef size(): return len(TABLE)"
+    write(tmp_path, {"service.py": service, "store.py": store, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "['driver', (True, 20001)]\n"
+
+
+def test_ordinary_methods_keep_their_own_value_where_the_constructor_joins_them(tmp_path):
+    service = """
+        import os, raygo
+        PID, MODEL = os.getpid(), None
+        @raygo.remote
+        class Actor:
+            def __init__(self):
+                global MODEL
+                MODEL = PID
+            def agrees(self): return MODEL == PID == os.getpid()
+    """
+    script = "import raygo, service\nprint(raygo.get(service.Actor.remote().agrees.remote()))"
+    write(tmp_path, {"service.py": service, "main.py": script})
+    done = run(sys.executable, tmp_path / "main.py")
+    assert done.stdout == "True\n"
+    assert "All methods use the actor's value" in done.stderr

@@ -137,4 +137,4 @@ def _join_with_modules(cls: Any) -> None:
         if "_ray_template" in getattr(decorated, "__dict__", {}):
             from raygo._worker import _module_class  # other actors start faster without it
 
-            _module_class.join(base, decorated)
+            _module_class.join(base)

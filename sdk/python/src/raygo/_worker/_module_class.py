@@ -11,48 +11,62 @@ from __future__ import annotations
 import dis
 import functools
 import sys
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from types import CodeType, FunctionType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own, uses, with_inner
+from raygo._calls._own_code import WRAPPED, contents, is_own, uses, with_inner
 from raygo._objects._reducers import CACHED, names_in
 from raygo._objects._super import remade
 from raygo._objects._values import SCALARS
 
 
-def join(cls: type, decorated: Any) -> None:
-    """Join the copy of a class with its module. `decorated` is what the module has under the class's name."""
+def join(cls: type) -> None:
+    """Join the copy of a class with its module."""
     module = vars(sys.modules[cls.__module__])
     functions = [each for each in _functions_in(vars(cls).values()) if _is_of(each, module)]
     named = [each for each in functions if each.__globals__ is module]
     copied = [each for each in functions if each.__globals__ is not module]
-    if not named:
-        return
-    decorated._ray_template.cls = cls  # for class variables, as in `Counter.made += 1`
-    if not copied:
+    if not named or not copied:
         return
     copies = copied[0].__globals__
     assigned = {name for each in functions if _assigns_global(each.__code__) for name in uses(each.__code__).assigned}
-    names = _used(copied, copies.keys() | assigned) - {cls.__name__}
     # This must not depend on values: the labels of a checkpoint's globals are the same in each incarnation.
-    if _used(named, names & assigned):
-        for name in names & copies.keys():
-            if not _is_same(cls, copies[name], module.get(name, ABSENT)):
-                module[name] = copies[name]
-        _move_members(cls, module)
-        return
-    for name in sorted(_used(named, {name for name in names if copies.get(name) is not module.get(name)})):
-        is_same = _is_same(cls, copies.get(name, ABSENT), module.get(name, ABSENT))
+    if _used(named, _used(copied, assigned)):
+        moving = [each for each in copied if _used([each], assigned)]
+        _send_to_module(cls, _used(moving, set(copies)), copies, named)
+        _move(cls, moving, module)
+    apart = {name for name in copies.keys() & module.keys() if copies[name] is not module[name]}
+    for name in sorted(_used(named, apart)):
+        is_same = _is_same(cls, copies[name], module[name])
         if is_same:
             copies[name] = module[name]
-        elif is_same is not None and is_own(cls.__module__):
-            print(
-                f"raygo: warning: the global {cls.__module__}.{name} has two values in the actor {cls.__name__}. "
-                "Special methods such as __init__ have the caller's, and ordinary ones that of the actor's own import. "
-                "Keep it in a field of self",
-                file=sys.stderr,
-            )
+        elif is_same is False:
+            _warn(cls, name, "Special methods such as __init__ use the caller's value, and ordinary ones the actor's")
+
+
+def _send_to_module(cls: type, names: set[str], copies: dict[str, Any], named: list[FunctionType]) -> None:
+    """Leave one value for each of some globals. The caller's replaces none that an ordinary method reads."""
+    module = vars(sys.modules[cls.__module__])
+    for name in sorted(names):
+        if name not in module:
+            module[name] = copies[name]
+        elif _is_same(cls, copies[name], module[name]) is False:
+            readers = (each.__code__ for each in named if name in names_in(each.__code__))
+            if any(chain[0] == name for code in readers for chain in uses(code).chains):
+                _warn(cls, name, "All methods use the actor's value")
+            else:
+                module[name] = copies[name]
+        copies[name] = module[name]
+
+
+def _warn(cls: type, name: str, outcome: str) -> None:
+    if is_own(cls.__module__):
+        print(
+            f"raygo: warning: the global {cls.__module__}.{name} differs between the actor {cls.__name__} and its "
+            f"caller. {outcome}. To use the caller's everywhere, pass it to the constructor",
+            file=sys.stderr,
+        )
 
 
 def _functions_in(members: Iterable[Any]) -> list[FunctionType]:
@@ -83,44 +97,42 @@ def _used(functions: list[FunctionType], names: set[str]) -> set[str]:
 
 
 def _is_same(cls: type, copy: Any, own: Any) -> bool | None:
-    """Say whether a copy has the content of the module's own value. Return None if it is too large or opaque."""
-    if copy is own or type(copy) is not type(own):
-        return copy is own
-    if type(copy) in SCALARS:
-        return bool(copy == own or repr(copy) == repr(own))  # The texts are for NaN.
+    """Say whether a copy has the content of the module's own value. Return None if both are large or opaque."""
+    if copy is own or (type(copy) is type(own) and type(copy) in SCALARS):
+        return copy is own or copy == own or repr(copy) == repr(own)  # The texts are for NaN.
     from raygo._calls import _class_data  # other actors start faster without it
 
-    packages = {"numpy", *(str(each.__module__).partition(".")[0] for each in (cls, type(copy)))}
-    if not (_class_data.small_parts(copy, packages) and _class_data.small_parts(own, packages)):
-        return None
-    digest = _class_data.digest(copy)
-    return digest == _class_data.digest(own) if digest else None
+    # A remote function or class is opaque, since its digest would not cover the globals that it has brought.
+    packages = {"numpy", *(str(each.__module__).partition(".")[0] for each in (cls, type(copy)))} - {"raygo"}
+    digests = [_class_data.digest(each) if _class_data.small_parts(each, packages) else b"" for each in (copy, own)]
+    return digests[0] == digests[1] if any(digests) else None
 
 
-def _move_members(cls: type, module: dict[str, Any]) -> None:
-    moved: dict[FunctionType, FunctionType] = {}
+def _move(cls: type, functions: list[FunctionType], module: dict[str, Any]) -> None:
+    """Give some functions of a class the module's globals."""
+    new = {each: remade(each, module, each.__closure__) for each in functions}
+    for function in _functions_in(vars(cls).values()):
+        for cell in function.__closure__ or ():
+            if _leads_to(contents(cell), new):
+                cell.cell_contents = _replaced(cell.cell_contents, new)
+        if "__wrapped__" in vars(function):
+            vars(new.get(function, function))["__wrapped__"] = _replaced(vars(function)["__wrapped__"], new)
     for name, member in list(vars(cls).items()):
-        if any(_is_of(each, module) and each.__globals__ is not module for each in _functions_in([member])):
-            type.__setattr__(cls, name, _moved(member, module, moved))
+        if _leads_to(member, new):
+            type.__setattr__(cls, name, _replaced(member, new))
 
 
-def _moved(value: Any, module: dict[str, Any], moved: dict[FunctionType, FunctionType]) -> Any:
-    """Return a member whose copied functions have the module's globals. `moved` has those that are done."""
+def _leads_to(value: Any, functions: Container[FunctionType]) -> bool:
+    return any(each in functions for each in _functions_in([value]))
+
+
+def _replaced(value: Any, new: dict[FunctionType, FunctionType]) -> Any:
+    """Return the new function for an old one, or a wrapper of Python's that has the new one inside."""
     kind = type(value)
     if kind in (property, classmethod, staticmethod):
-        return kind(*(_moved(getattr(value, name), module, moved) for name in WRAPPED[kind]))
-    if kind is CACHED:
-        inner = _moved(value.__wrapped__, module, moved)
-        return value if inner is value.__wrapped__ else functools.lru_cache(**value.cache_parameters())(inner)
+        return kind(*(_replaced(getattr(value, name), new) for name in WRAPPED[kind]))
+    if kind is CACHED and _leads_to(value, new):
+        return functools.lru_cache(**value.cache_parameters())(_replaced(value.__wrapped__, new))
     if kind in (functools.cached_property, functools.partialmethod):
-        value.func = _moved(value.func, module, moved)
-    if kind is not FunctionType or value.__globals__ is module:
-        return value
-    if value not in moved:
-        moved[value] = remade(value, module, value.__closure__) if _is_of(value, module) else value
-        for cell in value.__closure__ or ():
-            if contents(cell) is not ABSENT:
-                cell.cell_contents = _moved(cell.cell_contents, module, moved)
-        if "__wrapped__" in vars(value):
-            vars(moved[value])["__wrapped__"] = _moved(value.__wrapped__, module, moved)
-    return moved[value]
+        value.func = _replaced(value.func, new)
+    return new.get(value, value) if kind is FunctionType else value
