@@ -70,6 +70,32 @@ def test_a_refusal_names_what_its_restore_may_lose():
     assert "The restore of the old code may lose app.geo.CACHE" in done.stderr
 
 
+def test_a_method_s_import_may_go_if_its_package_is_imported_at_the_top():
+    service = "import app\nclass Actor:\n    def ask(self, key):\n        from app import fmt\n        return app.N"
+    files = {"app/__init__.py": "N = 1", "app/fmt.py": "", "service.py": service}
+    assert upgraded(files, {"service.py": service.replace("from app import fmt", "return 2")}).stdout == "2\n"
+
+
+def test_the_state_may_hold_an_object_of_a_package_s_module_that_only_the_constructor_imports():
+    service = """
+class Actor:
+    def __init__(self):
+        from app import model
+        self.config = model.DEFAULT
+    def ask(self, key):
+        return self.config.rate + """
+    model = "class Config:\n    rate = 5\nDEFAULT = Config()"
+    files = {"app/__init__.py": "", "app/model.py": model, "service.py": service + "0"}
+    assert upgraded(files, {"service.py": service + "100"}).stdout == "105\n"
+
+
+def test_a_late_cache_does_not_lift_the_check_of_an_object_whose_module_is_imported_at_the_top():
+    service = "import stages" + SERVICE.replace("        return", "        self.stage = stages.FIRST\n        return")
+    files = FILES | {"service.py": service + "0", "stages.py": "class Stage: pass\nFIRST = Stage()"}
+    later = {name: files[name].replace("FIRST", "OTHER") for name in ("service.py", "stages.py")}
+    assert "stages.FIRST, which has no certain match" in upgraded(files, later).stderr
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

@@ -39,8 +39,13 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # Those of `changed` in `Code.unlisted_modules`. A restore may lose them, and a refused upgrade ends in a restore.
+    # The labels in `Code.unlisted_modules`, which a restore may not find. They are known only along with `changed`.
     unlisted: frozenset[str] = frozenset()
+
+    @property
+    def endangered(self) -> frozenset[str]:
+        """The changed values that a refused upgrade may lose, since it ends in a restore of the old code."""
+        return self.unlisted.intersection(self.changed or ())
 
 
 class Used(NamedTuple):
@@ -86,7 +91,7 @@ class Writer:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= set(filter(self._has_changed, initial))
             prefixes = tuple(f"{module}." for module in code.unlisted_modules())
-            unlisted = frozenset(label for label in changed if label.startswith(prefixes))
+            unlisted = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)
         return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)

@@ -75,9 +75,9 @@ class State:
         try:
             loaded = upgrade.load(data, buffers)
         except _manifest.MismatchError as error:
-            if not manifest.unlisted:
+            if not manifest.endangered:
                 raise
-            lost = ", ".join(sorted(manifest.unlisted))
+            lost = ", ".join(sorted(manifest.endangered))
             raise _manifest.MismatchError(f"{error}. The restore of the old code may lose {lost}") from error
         finally:
             _rebuild.upgrade = None

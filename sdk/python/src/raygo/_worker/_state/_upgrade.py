@@ -166,8 +166,8 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
-        if self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
-            self.unchecked.append(label)  # It may be of a module that neither this code nor a restore imports.
+        if label in self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
+            self.unchecked.append(label)  # It stays a copy, as in a restore.
             return None
         found = self.find(label)
         if type(found) is not cls:
@@ -195,6 +195,8 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
+            if not initial and type(value) is ModuleType:
+                return  # An import has set it, as in its package.
             if label in self._saved.unlisted:
                 self.lost.append(label)
             elif self._may_have_changed(label):
@@ -236,7 +238,7 @@ class Upgrade:
 
     def _goes_unchecked(self, label: str) -> bool:
         """Say whether a changed value stays although the new code has another, since a refusal could lose values."""
-        if not self._saved.unlisted or not self._may_have_changed(label):
+        if not self._saved.endangered or not self._may_have_changed(label):
             return False
         self.unchecked.append(label)
         return True
