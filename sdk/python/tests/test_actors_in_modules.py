@@ -23,6 +23,7 @@ def test_methods_call_super(tmp_path):
             def plain(self):
                 with LOCK: return super().plain() + 1
             @logged
+            @logged
             def wrapped(self): return super().wrapped() + 2
     """
     script = """
@@ -36,65 +37,29 @@ def test_methods_call_super(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == "[2, 3]\n" * 2
 
 
-def test_all_methods_see_a_global_that_one_assigns(tmp_path):
+def test_methods_see_what_the_constructor_has_put_into_globals(tmp_path):
     service = """
-        import functools, raygo, threading
-        LOCK, MODEL, PATH, SEEN = threading.Lock(), None, "default", []
-        def logged(method):
-            @functools.wraps(method)
-            def wrapper(self): return method(self)
-            return wrapper
+        import raygo, threading
+        LOCK, MODEL, PATH, SEEN, STATE, STEPS = threading.Lock(), None, "default", [], {"ready": False}, 0
         def helper(): return MODEL
-        class Base:
-            def __init__(self): self.n = 1
         @raygo.remote(checkpoint=True)
-        class Actor(Base):
-            @logged
+        class Actor:
             def __init__(self):
-                global MODEL
-                super().__init__()
-                MODEL = f"from {PATH}"
-                SEEN.append(self.n)
-            def __call__(self): return MODEL
-            @property
-            def model(self): return MODEL
-            @classmethod
-            def of_class(cls): return MODEL
-            def __private(self): return MODEL
-            def views(self):
-                with LOCK: return {MODEL, helper(), self(), self.model, self.of_class(), self.__private()}, SEEN
-            def replace(self):
-                global MODEL
-                MODEL = "other"
+                global MODEL, NEW, STEPS
+                MODEL, NEW, STEPS = f"from {PATH}", "new", 1
+                STATE["ready"] = True
+                self.seen = SEEN
+                self.set_steps()
+            def set_steps(self):
+                global STEPS
+                STEPS = 2
+            def look(self):
+                SEEN.append(0)
+                with LOCK: return MODEL, helper(), NEW, STATE["ready"], len(self.seen), STEPS
     """
     script = """
         import raygo, service
         service.PATH = "driver"
-        actor = service.Actor.remote()
-        print(*raygo.get(actor.views.remote()))
-        raygo.get(actor.replace.remote())
-        raygo.kill(actor, no_restart=False)
-        print(*raygo.get(actor.views.remote()))
-    """
-    write(tmp_path, {"service.py": service, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "{'from driver'} [1]\n{'other'} [1]\n"
-
-
-def test_the_constructor_and_the_methods_share_containers_and_markers(tmp_path):
-    service = """
-        import raygo
-        MODELS, UNSET = {}, object()
-        @raygo.remote(checkpoint=True)
-        class Actor:
-            def __init__(self):
-                MODELS["a"] = 1
-                self.value = UNSET
-            def look(self):
-                MODELS["a"] += 1
-                return MODELS, self.value is UNSET
-    """
-    script = """
-        import raygo, service
         actor = service.Actor.remote()
         for _ in range(2):
             print(*raygo.get(actor.look.remote()))
@@ -102,73 +67,42 @@ def test_the_constructor_and_the_methods_share_containers_and_markers(tmp_path):
     """
     write(tmp_path, {"service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "{'a': 2} True\n{'a': 3} True\n"
+    assert done.stdout == "from driver from driver new True 1 2\nfrom driver from driver new True 2 2\n"
     assert "warning" not in done.stderr
 
 
-def test_a_global_that_differs_between_processes_stays_apart_with_a_warning(tmp_path):
+def test_each_kind_of_method_keeps_its_own_values_and_objects(tmp_path):
     service = """
         import os, raygo
-        PID = os.getpid()
+        PID, MODEL, UNSET, STATS = os.getpid(), None, object(), {}
         @raygo.remote
         class Actor:
-            def __init__(self): self.first = PID
-            def pids(self): return self.first, PID == os.getpid()
+            stats = STATS
+            def __init__(self, limit=UNSET):
+                global MODEL
+                MODEL = PID, limit is UNSET, self.stats is STATS
+            def look(self): return MODEL, PID == os.getpid(), UNSET is not None
     """
     script = """
         import os, raygo, service
-        print(raygo.get(service.Actor.remote().pids.remote()) == (os.getpid(), True))
+        print(raygo.get(service.Actor.remote().look.remote()) == ((os.getpid(), True, True), True, True))
     """
     write(tmp_path, {"service.py": service, "main.py": script})
-    done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "True\n"
-    assert "service.PID differs" in done.stderr
+    assert run(sys.executable, tmp_path / "main.py").stdout == "True\n"
 
 
-def test_the_constructor_s_tasks_keep_the_driver_s_settings_and_a_large_table_stays_its_module_s(tmp_path):
+def test_a_property_that_misses_a_method_s_assignment_is_named(tmp_path):
     service = """
         import raygo
-        from store import TABLE, size
-        SETTING, STARTED = "default", False
-        @raygo.remote
-        def setting(): return SETTING
-        @raygo.remote
-        class Pool:
-            def __init__(self): self.first = setting.remote()
-            def grow(self): return setting.remote()
-            def ask(self): return raygo.get(self.first)
-        @raygo.remote
-        class Writer:
-            def __init__(self):
-                global STARTED
-                STARTED = bool(TABLE)
-            def add(self):
-                TABLE.append(0)
-                return STARTED, size()
-    """
-    script = """
-        import raygo, service
-        service.SETTING = "driver"
-        print(raygo.get([service.Pool.remote().ask.remote(), service.Writer.remote().add.remote()]))
-    """
-    store = "TABLE = list(range(20000))\ndef size(): return len(TABLE)"
-    write(tmp_path, {"service.py": service, "store.py": store, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "['driver', (True, 20001)]\n"
-
-
-def test_ordinary_methods_keep_their_own_value_where_the_constructor_joins_them(tmp_path):
-    service = """
-        import os, raygo
-        PID, MODEL = os.getpid(), None
+        COUNT = 0
         @raygo.remote
         class Actor:
-            def __init__(self):
-                global MODEL
-                MODEL = PID
-            def agrees(self): return MODEL == PID == os.getpid()
+            @property
+            def count(self): return COUNT
+            def add(self):
+                global COUNT
+                COUNT += 1
     """
-    script = "import raygo, service\nprint(raygo.get(service.Actor.remote().agrees.remote()))"
+    script = "import raygo, service\nraygo.get(service.Actor.remote().add.remote())"
     write(tmp_path, {"service.py": service, "main.py": script})
-    done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "True\n"
-    assert "All methods use the actor's value" in done.stderr
+    assert "Actor.count does not see what another method assigns" in run(sys.executable, tmp_path / "main.py").stderr

@@ -7,14 +7,15 @@ one that has the module's code and globals, and the copy as its class.
 from __future__ import annotations
 
 import functools
+import inspect
 import pkgutil
 from types import CellType, FunctionType
 from typing import Any
 
 
 def class_of(function: FunctionType) -> type | None:
-    """Return the class for which a method, or the one inside a decorator's wrapper, calls `super()`."""
-    inner = vars(function).get("__wrapped__", function)
+    """Return the class for which a method, or the one inside its decorators, calls `super()`."""
+    inner = inspect.unwrap(function, stop=lambda each: type(each) is not FunctionType)
     if type(inner) is not FunctionType or "__class__" not in inner.__code__.co_freevars:
         return None
     cls: type = (inner.__closure__ or ())[inner.__code__.co_freevars.index("__class__")].cell_contents
@@ -23,11 +24,14 @@ def class_of(function: FunctionType) -> type | None:
 
 def method_for(name: str, cls: type) -> FunctionType:
     """Return the method of a name such as "module:Class.method", for a copy of its class."""
-    function = pkgutil.resolve_name(name)
-    inner = vars(function).get("__wrapped__", function)
-    method = _with_captured(inner, class_of(inner), cls)
-    if inner is function:
-        return method
+    return _for_copy(pkgutil.resolve_name(name), cls)
+
+
+def _for_copy(function: FunctionType, cls: type) -> FunctionType:
+    inner = vars(function).get("__wrapped__")
+    if inner is None:
+        return _with_captured(function, class_of(function), cls)
+    method = _for_copy(inner, cls)
     wrapper = _with_captured(function, inner, method)
     vars(wrapper)["__wrapped__"] = method
     return wrapper
@@ -36,12 +40,7 @@ def method_for(name: str, cls: type) -> FunctionType:
 def _with_captured(function: FunctionType, old: Any, new: Any) -> FunctionType:
     """Copy a function, with another value in those variables of its closure that have `old`."""
     closure = tuple(CellType(new) if _holds(cell, old) else cell for cell in function.__closure__ or ())
-    return remade(function, function.__globals__, closure)
-
-
-def remade(function: FunctionType, scope: dict[str, Any], closure: tuple[CellType, ...] | None) -> FunctionType:
-    """Copy a function, with these globals and this closure. The copy lacks `__wrapped__`."""
-    copy = FunctionType(function.__code__, scope, None, function.__defaults__, closure)
+    copy = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, closure)
     copy.__kwdefaults__ = function.__kwdefaults__
     functools.update_wrapper(copy, function)
     del vars(copy)["__wrapped__"]

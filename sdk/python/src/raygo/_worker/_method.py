@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextvars
 import sys
 from time import monotonic_ns
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from raygo._objects import _errors, _reducers
 from raygo._objects._attempt import Attempt
@@ -13,6 +13,9 @@ from raygo._protocol import _wire
 from raygo._worker._checkpoints import INDEX, Saver
 from raygo._worker._task import Task
 from raygo.exceptions import TaskCancelledError
+
+if TYPE_CHECKING:
+    from raygo._worker._module_class import Globals
 
 # The call that a thread or an asyncio task runs.
 current: contextvars.ContextVar[Call | None] = contextvars.ContextVar("raygo_call", default=None)
@@ -96,7 +99,6 @@ class Constructor(Call):
         """Return the class, and the positional arguments and keywords of its constructor."""
         function, args, kwargs = self._begin()
         self._stored.clear()  # the peer keeps them in place until the actor ends
-        _join_with_modules(function.call)
         return function.call, args, kwargs
 
     def checkpoint(self) -> bytes:
@@ -128,13 +130,15 @@ class Constructor(Call):
         return self._result(_wire.STATUS_OK, monotonic_ns())
 
 
-def _join_with_modules(cls: Any) -> None:
-    """Join each copy of a module's decorated class, among a class and its bases. Ray's libraries do not need that."""
+def split_globals_of(cls: type) -> list[Globals]:
+    """Find the copies of modules' decorated classes, among a class and its bases. Ray's libraries are left alone."""
+    found = []
     for base in cls.__mro__:
         if not _reducers.is_copy(base) or str(base.__module__).partition(".")[0] in ("ray", "raygo"):
             continue
         decorated = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
         if "_ray_template" in getattr(decorated, "__dict__", {}):
-            from raygo._worker import _module_class  # other actors start faster without it
+            from raygo._worker._module_class import Globals  # other actors start faster without it
 
-            _module_class.join(base)
+            found.append(Globals(base))
+    return found
