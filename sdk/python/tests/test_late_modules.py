@@ -17,7 +17,7 @@ class Actor:
         return geo.lookup(key) + """
 
 
-def upgraded(files, later):
+def upgraded(files, later, keep=()):
     """Ask an actor twice, upgrade it to other files, and ask it again."""
     start = """
         import os, raygo, service, subprocess, sys
@@ -27,10 +27,10 @@ def upgraded(files, later):
         subprocess.run([sys.executable, os.path.join(os.path.dirname(__file__), "later/main.py")])
         print(raygo.get(actor.ask.remote("c")))
     """
-    upgrade = """
+    upgrade = f"""
         import raygo, service
         raygo.init(namespace="n")
-        raygo.upgrade(raygo.get_actor("actor"), raygo.remote(service.Actor))
+        raygo.upgrade(raygo.get_actor("actor"), raygo.remote(service.Actor), keep={keep})
     """
     with Cluster() as cluster:
         write(cluster.shared, files)
@@ -96,6 +96,34 @@ def test_a_late_cache_does_not_lift_the_check_of_an_object_whose_module_is_impor
     assert "stages.FIRST, which has no certain match" in upgraded(files, later).stderr
 
 
+LOADER = """
+class Model:
+    calls = 0
+ONE, SEEN = None, []
+def ask(key):
+    global ONE
+    ONE = ONE or Model()
+    ONE.calls += 1
+    SEEN.append(key)
+    return ONE.calls + len(SEEN)
+"""
+ASKER = "class Actor:\n    def ask(self, key):\n        import loader\n        return loader.ask(key) + "
+
+
+def test_what_a_call_has_made_in_a_module_that_it_imports_stays_if_that_module_is_not_edited():
+    files = {"loader.py": LOADER, "service.py": ASKER + "0"}
+    assert upgraded(files, {"service.py": ASKER + "100"}).stdout == "106\n"
+
+
+def test_it_needs_keep_if_that_module_is_edited():
+    files = {"loader.py": LOADER, "service.py": ASKER + "0"}
+    later = {"loader.py": LOADER + "VERSION = 2", "service.py": ASKER + "100"}
+    refused = upgraded(files, later)
+    assert refused.stdout == "6\n"
+    assert 'keep=["loader.ONE"]' in refused.stderr
+    assert upgraded(files, later, keep=["ONE", "SEEN"]).stdout == "106\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:
@@ -128,7 +156,7 @@ def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at
         peer = cluster.add()
         write(cluster.shared, {"pool.py": "FREE = []", "service.py": service.replace("VERSION", "1")})
         peer.drive(cluster.shared, start)
-        write(cluster.shared, {"service.py": service.replace("VERSION", "22")})
+        write(cluster.shared, {"pool.py": "FREE = []  # edited", "service.py": service.replace("VERSION", "22")})
         assert peer.drive(cluster.shared, upgrade).stdout == "True\ngpu 22\n"
 
 

@@ -39,13 +39,13 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # The labels in `Code.unlisted_modules`, which a restore may not find. They are known only along with `changed`.
-    unlisted: frozenset[str] = frozenset()
+    # Those of `changed` in `Code.unlisted_modules`. A refused upgrade may lose them, since it ends in a restore.
+    endangered: frozenset[str] = frozenset()
+    late_sources: tuple[tuple[str, bytes], ...] = ()  # see `Names.late_sources`
 
-    @property
-    def endangered(self) -> frozenset[str]:
-        """The changed values that a refused upgrade may lose, since it ends in a restore of the old code."""
-        return self.unlisted.intersection(self.changed or ())
+    def late_module_of(self, label: str) -> tuple[str, bytes]:
+        """Return the module of a label with the digest of its source, if a call has brought it. Else both are empty."""
+        return max((each for each in self.late_sources if label.startswith(f"{each[0]}.")), default=("", b""))
 
 
 class Used(NamedTuple):
@@ -84,17 +84,18 @@ class Writer:
         values = {label: code.objects[label] for label in used.objects if type(code.objects[label]) is not dict}
         classes = {label: _names.outline(value) for label, value in values.items() if issubclass(type(value), type)}
         classes |= {f"{cls.__module__}:{cls.__qualname__}": _names.outline(cls) for cls in used.importable}
-        changed, unlisted = None, frozenset[str]()
+        changed, endangered = None, frozenset[str]()
         if self.is_last:
             known = [*_names.used_by_methods(code.cls), *_names.with_defaults(code.cls)]
             classes[_names.ACTOR] = _names.outline(code.cls)._replace(attributes=known)
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= set(filter(self._has_changed, initial))
             prefixes = tuple(f"{module}." for module in code.unlisted_modules())
-            unlisted = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
+            endangered = frozenset(label for label in changed if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)
-        return Manifest(objects, initial, changed, classes, used.needs, recipes, unlisted)
+        late_sources = tuple(names.late_sources.items())
+        return Manifest(objects, initial, changed, classes, used.needs, recipes, endangered, late_sources)
 
     def _has_changed(self, label: str) -> bool:
         names = self._names

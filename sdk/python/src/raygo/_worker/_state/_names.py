@@ -10,6 +10,7 @@ import contextlib
 import dis
 import enum
 import functools
+import hashlib
 import itertools
 import re
 import sys
@@ -20,7 +21,7 @@ from typing import Any, NamedTuple
 
 from raygo._calls import _recipes
 from raygo._calls._fingerprint import IncomparableError, Walk
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, is_attribute, is_own, with_inner
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, fields_of, find_own, is_attribute, is_own, with_inner
 from raygo._objects import _lazy_imports
 from raygo._objects._reducers import full_name
 from raygo._objects._values import SCALARS
@@ -144,6 +145,14 @@ def of_definition(value: Any) -> str:
     return f"{value.__module__}.{value.__qualname__}"
 
 
+def source_digest(module: str) -> bytes:
+    """Hash the source of one of the user's modules, without importing it. Return no bytes if there is none."""
+    with contextlib.suppress(Exception):  # A finder or a loader may raise anything.
+        spec: Any = find_own(module)
+        return hashlib.sha256(spec.loader.get_source(module).encode()).digest()[:8]
+    return b""
+
+
 def plain(label: str) -> str:
     """Return a label without its positions and keys."""
     return re.sub(r"#\d+|\[.*", "", label)
@@ -216,6 +225,7 @@ class Names:
         self._digests: dict[int, bytes] = {}
         self.initial: dict[str, bytes] = {}
         self.lazy: dict[str, str] = {}  # what each variable that began as a lazy import has imported, by label
+        self.late_sources: dict[str, bytes] = {}  # the `source_digest` of each module that a call has brought
         self._labels: set[str] = set()
         self.add_new()
 
@@ -264,6 +274,8 @@ class Names:
                 queue.append((_of_globals(value), value))
                 if value.get("__name__") != "__main__":
                     self._recipes |= _recipes.of_module(str(value.get("__name__")), code.cls.__name__)
+                if code.is_brought_by_call(label):
+                    self.late_sources[label] = source_digest(label)
                 continue
             self._digests[id(value)] = self.digest(value, walk)
             has_name = type(value) is FunctionType and "<" not in value.__qualname__

@@ -53,6 +53,7 @@ class Upgrade:
         # constants, by label.
         self._replaced: dict[str, tuple[Any, Any, bool]] = {}
         self._assigned: list[Any] = []
+        self._source_digest = functools.cache(_names.source_digest)
         self.unchecked: list[str] = []  # see `_goes_unchecked`
         self.lost: list[str] = []  # the variables that have no place here, and would have none after a refusal either
 
@@ -166,8 +167,12 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
-        if label in self._saved.unlisted and not self._names.candidates(self._saved.objects[label].names):
-            self.unchecked.append(label)  # It stays a copy, as in a restore.
+        module, _ = self._saved.late_module_of(label)
+        if module and not self._names.candidates(self._saved.objects[label].names):
+            # A call may have made it before its module was first seen, or this process has not seen that module.
+            if module in self._code.objects and not self._is_of_unedited_module(label) and not self._is_kept(label):
+                raise MismatchError(f"the state has {label}, which the edited {module} lacks: {how_to_keep(label)}")
+            self.unchecked.append(label)
             return None
         found = self.find(label)
         if type(found) is not cls:
@@ -195,9 +200,9 @@ class Upgrade:
         if not existing and not initial and name in self._code.words:
             existing = targets  # the actor has made it
         if len(existing) != 1:
-            if not initial and type(value) is ModuleType:
+            if type(value) is ModuleType and (not initial or name in self._code.words):
                 return  # An import has set it, as in its package.
-            if label in self._saved.unlisted:
+            if label in self._saved.endangered:
                 self.lost.append(label)
             elif self._may_have_changed(label):
                 raise MismatchError(f"the actor has changed {label}, which the new code does not use: keep its name")
@@ -237,11 +242,17 @@ class Upgrade:
             )
 
     def _goes_unchecked(self, label: str) -> bool:
-        """Say whether a changed value stays although the new code has another, since a refusal could lose values."""
-        if not self._saved.endangered or not self._may_have_changed(label):
+        """Say whether a saved value stays although the new code has another, and note it if so."""
+        could_lose_values = self._saved.endangered and self._may_have_changed(label)  # by a refusal
+        if not could_lose_values and not self._is_of_unedited_module(label):
             return False
         self.unchecked.append(label)
         return True
+
+    def _is_of_unedited_module(self, label: str) -> bool:
+        """A module that a call brings is first seen after that call. So its source tells edits, and not its values."""
+        module, digest = self._saved.late_module_of(label)
+        return bool(digest) and digest == self._source_digest(module)
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
