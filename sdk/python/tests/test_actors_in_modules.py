@@ -25,16 +25,17 @@ def test_methods_call_super(tmp_path):
             @logged
             @logged
             def wrapped(self): return super().wrapped() + 2
+            def in_task(self): return raygo.get(raygo.remote(lambda copy: copy.plain()).remote(self))
     """
     script = """
         import raygo, service
         actor = service.Actor.remote()
         for _ in range(2):
-            print(raygo.get([actor.plain.remote(), actor.wrapped.remote()]))
+            print(raygo.get([actor.plain.remote(), actor.wrapped.remote(), actor.in_task.remote()]))
             raygo.kill(actor, no_restart=False)
     """
     write(tmp_path, {"service.py": service, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "[2, 3]\n" * 2
+    assert run(sys.executable, tmp_path / "main.py").stdout == "[2, 3, 2]\n" * 2
 
 
 def test_methods_see_what_the_constructor_has_put_into_globals(tmp_path):
@@ -106,3 +107,22 @@ def test_a_property_that_misses_a_method_s_assignment_is_named(tmp_path):
     script = "import raygo, service\nraygo.get(service.Actor.remote().add.remote())"
     write(tmp_path, {"service.py": service, "main.py": script})
     assert "Actor.count does not see what another method assigns" in run(sys.executable, tmp_path / "main.py").stderr
+
+
+def test_the_constructor_s_connection_does_not_travel_with_a_task_of_the_module(tmp_path):
+    service = """
+        import raygo, sqlite3
+        DB, ALL = None, []
+        @raygo.remote
+        def task(): return DB, ALL
+        @raygo.remote
+        class Actor:
+            def __init__(self):
+                global DB
+                DB = sqlite3.connect(":memory:")
+                ALL.append(DB)
+            def fan_out(self): return raygo.get(task.remote())
+    """
+    script = "import raygo, service\nprint(raygo.get(service.Actor.remote().fan_out.remote()))"
+    write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "(None, [])\n"

@@ -9,8 +9,12 @@ from __future__ import annotations
 import functools
 import inspect
 import pkgutil
+import weakref
 from types import CellType, FunctionType
 from typing import Any
+
+# What `method_for` has returned. These are sent on in the same way, although their names stand for others.
+made: weakref.WeakSet[FunctionType] = weakref.WeakSet()
 
 
 def class_of(function: FunctionType) -> type | None:
@@ -24,7 +28,9 @@ def class_of(function: FunctionType) -> type | None:
 
 def method_for(name: str, cls: type) -> FunctionType:
     """Return the method of a name such as "module:Class.method", for a copy of its class."""
-    return _for_copy(pkgutil.resolve_name(name), cls)
+    method = _for_copy(pkgutil.resolve_name(name), cls)
+    made.add(method)
+    return method
 
 
 def _for_copy(function: FunctionType, cls: type) -> FunctionType:

@@ -10,14 +10,12 @@ from __future__ import annotations
 
 import dis
 import sys
-from collections import Counter, OrderedDict, defaultdict, deque
 from types import CodeType, FunctionType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own, uses, with_inner
+from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
-
-_CONTAINERS = (dict, defaultdict, Counter, OrderedDict, list, set, deque)
 
 
 class Globals:
@@ -26,18 +24,20 @@ class Globals:
     def __init__(self, cls: type) -> None:
         self._module = module = vars(sys.modules[cls.__module__])
         functions = [each for each in _functions_of(cls) if each.__globals__.get("__name__") == cls.__module__]
+        self._named = [each for each in functions if each.__globals__ is module]
         copied = [each for each in functions if each.__globals__ is not module]
         self._copies = copied[0].__globals__ if copied else {}
         self._share_blank_containers()
         self._first_copies, self._first_in_module = self._copies.copy(), module.copy()
         if is_own(cls.__module__):
-            _warn_of_assignments(cls, copied, [each for each in functions if each.__globals__ is module])
+            _warn_of_assignments(cls, copied, self._named)
 
     def publish(self) -> None:
         """Give the module what the constructor has assigned, unless a method that it called has assigned that too."""
         for name, value in self._copies.copy().items():
-            is_assigned = value is not self._first_copies.get(name, ABSENT) and not name.endswith("__")
-            if is_assigned and self._module.get(name, ABSENT) is self._first_in_module.get(name, ABSENT):
+            is_assigned = value is not self._first_copies.get(name, ABSENT)
+            is_as_imported = self._module.get(name, ABSENT) is self._first_in_module.get(name, ABSENT)
+            if is_assigned and is_as_imported and self._is_needed(name):
                 self._module[name] = value
 
     def _share_blank_containers(self) -> None:
@@ -45,16 +45,21 @@ class Globals:
         copies, alone = self._copies, {"": [None]}
         for name in copies.keys() & self._module.keys():
             own = self._module[name]
-            are_blank = type(own) is type(copies[name]) and _is_blank(own) and _is_blank(copies[name])
-            if are_blank and own == copies[name] and sys.getrefcount(copies[name]) == sys.getrefcount(alone[""]):
+            is_equal = _is_blank(own) and _is_blank(copies[name]) and own == copies[name]
+            if is_equal and sys.getrefcount(copies[name]) == sys.getrefcount(alone[""]) and self._is_needed(name):
                 copies[name] = own
+
+    def _is_needed(self, name: str) -> bool:
+        """Say whether an ordinary method reads a global. Others stay out of the module, whose tasks would send them."""
+        codes = (each.__code__ for each in self._named if name in names_in(each.__code__))
+        return any(chain[0] == name for code in codes for chain in uses(code).chains)
 
 
 def _is_blank(value: Any) -> bool:
-    """Say whether it is a container with no items but None, zeros and empty texts."""
-    if type(value) not in _CONTAINERS:
+    """Say whether it is a plain container with no items but None, zeros and empty texts."""
+    if type(value) not in (dict, list, set):
         return False
-    return all(type(item) in SCALARS and not item for item in (value.values() if isinstance(value, dict) else value))
+    return all(type(item) in SCALARS and not item for item in (value.values() if type(value) is dict else value))
 
 
 def _functions_of(cls: type) -> list[FunctionType]:
