@@ -1,5 +1,6 @@
 """Actor classes that a module decorates. They travel by value, since their names stand for the decorated class."""
 
+import re
 import sys
 
 from peers import run, write
@@ -38,51 +39,55 @@ def test_methods_call_super(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == "[2, 3, 2]\n" * 2
 
 
-def test_methods_see_what_the_constructor_has_put_into_globals(tmp_path):
-    service = """
-        import raygo, threading
-        LOCK, MODEL, PATH, SEEN, STATE, STEPS = threading.Lock(), None, "default", [], {"ready": False}, 0
-        def helper(): return MODEL
-        @raygo.remote(checkpoint=True)
-        class Actor:
-            def __init__(self):
-                global MODEL, NEW, STEPS
-                MODEL, NEW, STEPS = f"from {PATH}", "new", 1
-                STATE["ready"] = True
-                self.seen = SEEN
-                self.set_steps()
-            def set_steps(self):
-                global STEPS
-                STEPS = 2
-            def look(self):
-                SEEN.append(0)
-                with LOCK: return MODEL, helper(), NEW, STATE["ready"], len(self.seen), STEPS
-    """
+SPLIT = """
+    import raygo
+    MODEL, SEEN, COUNT, UNREAD, LIMIT = None, [], 0, None, 5
+    class Base:
+        def look(self): return MODEL, SEEN, self.count, LIMIT
+    @raygo.remote
+    class Actor(Base):
+        def __init__(self):
+            global MODEL, UNREAD
+            MODEL = UNREAD = "model"
+            SEEN.append(LIMIT)
+        @property
+        def count(self): return COUNT
+        def add(self):
+            global COUNT
+            COUNT += 1
+"""
+
+
+def test_each_global_whose_change_a_method_misses_is_named(tmp_path):
+    script = "import raygo, service\nraygo.get(service.Actor.remote().add.remote())"
+    write(tmp_path, {"service.py": SPLIT, "main.py": script})
+    warnings = re.findall(r"(\S+) does not see .* the global (\w+)", run(sys.executable, tmp_path / "main.py").stderr)
+    assert warnings == [("Base.look", "MODEL"), ("Base.look", "SEEN"), ("Actor.count", "COUNT")]
+
+
+def test_the_warning_s_advice_gives_all_methods_the_same_globals(tmp_path):
     script = """
         import raygo, service
-        service.PATH = "driver"
-        actor = service.Actor.remote()
-        for _ in range(2):
-            print(*raygo.get(actor.look.remote()))
-            raygo.kill(actor, no_restart=False)
+        actor = raygo.remote(service.Actor).remote()
+        actor.add.remote()
+        print(*raygo.get(actor.look.remote()))
     """
-    write(tmp_path, {"service.py": service, "main.py": script})
+    write(tmp_path, {"service.py": SPLIT.replace("    @raygo.remote\n", ""), "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "from driver from driver new True 1 2\nfrom driver from driver new True 2 2\n"
+    assert done.stdout == "model [5] 1 5\n"
     assert "warning" not in done.stderr
 
 
 def test_each_kind_of_method_keeps_its_own_values_and_objects(tmp_path):
     service = """
         import os, raygo
-        PID, MODEL, UNSET, STATS = os.getpid(), None, object(), {}
+        PID, UNSET, STATS = os.getpid(), object(), {}
         @raygo.remote
         class Actor:
             stats = STATS
             def __init__(self, limit=UNSET):
-                global MODEL
-                MODEL = PID, limit is UNSET, self.stats is STATS
-            def look(self): return MODEL, PID == os.getpid(), UNSET is not None
+                self.first = PID, limit is UNSET, self.stats is STATS
+            def look(self): return self.first, PID == os.getpid(), UNSET is not None
     """
     script = """
         import os, raygo, service
@@ -90,23 +95,6 @@ def test_each_kind_of_method_keeps_its_own_values_and_objects(tmp_path):
     """
     write(tmp_path, {"service.py": service, "main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "True\n"
-
-
-def test_a_property_that_misses_a_method_s_assignment_is_named(tmp_path):
-    service = """
-        import raygo
-        COUNT = 0
-        @raygo.remote
-        class Actor:
-            @property
-            def count(self): return COUNT
-            def add(self):
-                global COUNT
-                COUNT += 1
-    """
-    script = "import raygo, service\nraygo.get(service.Actor.remote().add.remote())"
-    write(tmp_path, {"service.py": service, "main.py": script})
-    assert "Actor.count does not see what another method assigns" in run(sys.executable, tmp_path / "main.py").stderr
 
 
 def test_the_constructor_s_connection_does_not_travel_with_a_task_of_the_module(tmp_path):

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import contextvars
 import sys
 from time import monotonic_ns
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from raygo._objects import _errors, _reducers
 from raygo._objects._attempt import Attempt
@@ -13,9 +14,6 @@ from raygo._protocol import _wire
 from raygo._worker._checkpoints import INDEX, Saver
 from raygo._worker._task import Task
 from raygo.exceptions import TaskCancelledError
-
-if TYPE_CHECKING:
-    from raygo._worker._module_class import Globals
 
 # The call that a thread or an asyncio task runs.
 current: contextvars.ContextVar[Call | None] = contextvars.ContextVar("raygo_call", default=None)
@@ -130,15 +128,12 @@ class Constructor(Call):
         return self._result(_wire.STATUS_OK, monotonic_ns())
 
 
-def split_globals_of(cls: type) -> list[Globals]:
-    """Find the copies of modules' decorated classes, among a class and its bases. Ray's libraries are left alone."""
-    found = []
-    for base in cls.__mro__:
-        if not _reducers.is_copy(base) or str(base.__module__).partition(".")[0] in ("ray", "raygo"):
-            continue
-        decorated = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
-        if "_ray_template" in getattr(decorated, "__dict__", {}):
-            from raygo._worker._module_class import Globals  # other actors start faster without it
+def watching_globals(cls: type) -> contextlib.AbstractContextManager[None]:
+    """Watch the constructor of the copy of a module's decorated class, or of a class that derives from one."""
+    for base in filter(_reducers.is_copy, cls.__mro__):
+        namesake = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
+        if "_ray_template" in getattr(namesake, "__dict__", {}):
+            from raygo._worker import _split_globals  # other actors start faster without it
 
-            found.append(Globals(base))
-    return found
+            return _split_globals.watching(cls, base.__module__)
+    return contextlib.nullcontext()

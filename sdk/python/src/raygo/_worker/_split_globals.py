@@ -1,0 +1,92 @@
+"""Warns where one method of a module's decorated class misses what another does to a global.
+
+Such a class travels by value, since its name stands for the decorated one. Its ordinary methods go by name, and have
+the globals of the imported module. Pickle finds no name for the others, such as `__init__` and properties, so those are
+*copied*, with the caller's values of the globals that they use.
+
+Nothing here joins the two, because programs rely on each. The constructor sees what the driver has set, a method may
+use a lock that no pickle could have, and a connection in the copies does not travel with the module's tasks.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import sys
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Iterator
+from types import CodeType, FunctionType
+from typing import Any
+
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own, uses, with_inner
+from raygo._objects._reducers import names_in
+
+_CONTAINERS = (dict, defaultdict, Counter, OrderedDict, list, set, deque)
+_CONSTRUCTORS = ("__new__", "__init__", "__post_init__")
+
+
+@contextlib.contextmanager
+def watching(cls: type, module: str) -> Iterator[None]:
+    """Watch the constructor of a class that has methods of a module, and then warn."""
+    functions = [each for each in _functions_of(cls) if each.__globals__.get("__name__") == module]
+    named = [each for each in functions if each.__globals__ is vars(sys.modules[module])]
+    copied = [each for each in functions if each.__globals__ is not vars(sys.modules[module])]
+    copies = copied[0].__globals__ if copied and is_own(module) else {}
+    first = {name: (value, _length(value)) for name, value in copies.items()}
+    try:
+        yield
+    finally:  # The constructor may fail for this very reason.
+        if copies and named:
+            later = [each for each in copied if each.__name__ not in _CONSTRUCTORS]
+            _warn(cls, named, _changed(copies, first) | _assigned_by(later))
+            _warn(cls, later, _assigned_by(named) if later else set())
+
+
+def _functions_of(cls: type) -> list[FunctionType]:
+    """List the functions of a class and its bases, with those inside decorators."""
+    found: dict[int, FunctionType] = {}
+    pending = [member for base in cls.__mro__ for member in vars(base).values()]
+    for value in pending:
+        pending += [getattr(value, name) for name in WRAPPED.get(type(value), ())]
+        if type(value) is FunctionType and id(value) not in found:
+            found[id(value)] = value
+            pending += map(contents, value.__closure__ or ())
+    return list(found.values())
+
+
+def _length(value: Any) -> int | None:
+    return len(value) if type(value) in _CONTAINERS else None
+
+
+def _changed(copies: dict[str, Any], first: dict[str, tuple[Any, int | None]]) -> set[str]:
+    changed = set()
+    for name, value in copies.copy().items():
+        first_value, first_length = first.get(name, (ABSENT, None))
+        if value is not first_value or _length(value) != first_length:
+            changed.add(name)
+    return changed
+
+
+def _assigned_by(functions: list[FunctionType]) -> set[str]:
+    return {name for each in functions if _assigns_global(each.__code__) for name in uses(each.__code__).assigned}
+
+
+def _assigns_global(code: CodeType) -> bool:
+    """This is much faster than `uses`, for which every actor's start would wait."""
+    return any(dis.opmap["STORE_GLOBAL"] in each.co_code[::2] for each in with_inner(code))
+
+
+def _reads(code: CodeType, name: str) -> bool:
+    return name in names_in(code) and any(chain[0] == name for chain in uses(code).chains)
+
+
+def _warn(cls: type, readers: list[FunctionType], changed: set[str]) -> None:
+    for name in sorted(changed):
+        reader = next((each for each in readers if _reads(each.__code__, name)), None)
+        if reader:
+            print(
+                f"raygo: warning: {reader.__qualname__} does not see another method's change to the global {name}, "
+                "because special methods of a module's decorated class get copies of the globals. Keep it in a field "
+                f"of self, or leave the decorator out and start the actor with ray.remote({cls.__name__}).remote()",
+                file=sys.stderr,
+            )
