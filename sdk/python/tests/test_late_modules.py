@@ -124,6 +124,13 @@ def test_it_needs_keep_if_that_module_is_edited():
     assert upgraded(files, later, keep=["ONE", "SEEN"]).stdout == "106\n"
 
 
+def test_an_edited_module_of_a_package_keeps_its_objects_when_its_import_moves_to_the_top():
+    asker = ASKER.replace("import loader", "from app import loader")
+    files = {"app/__init__.py": "", "app/loader.py": LOADER, "service.py": asker + "0"}
+    later = {"app/loader.py": LOADER + "VERSION = 2", "service.py": "from app import loader\n" + asker + "100"}
+    assert upgraded(files, later).stdout == "106\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

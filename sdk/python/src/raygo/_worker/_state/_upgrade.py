@@ -170,9 +170,10 @@ class Upgrade:
         module, _ = self._saved.late_module_of(label)
         if module and not self._names.candidates(self._saved.objects[label].names):
             # A call may have made it before its module was first seen, or this process has not seen that module.
-            if module in self._code.objects and not self._is_of_unedited_module(label) and not self._is_kept(label):
-                raise MismatchError(f"the state has {label}, which the edited {module} lacks: {how_to_keep(label)}")
-            self.unchecked.append(label)
+            if module not in self._code.objects:
+                self.unchecked.append(label)
+            elif not self._is_kept(label) and not self._goes_unchecked(label):
+                raise MismatchError(f"the state has {label}, and {module} is edited: {how_to_keep(label)}")
             return None
         found = self.find(label)
         if type(found) is not cls:
@@ -243,16 +244,14 @@ class Upgrade:
 
     def _goes_unchecked(self, label: str) -> bool:
         """Say whether a saved value stays although the new code has another, and note it if so."""
-        could_lose_values = self._saved.endangered and self._may_have_changed(label)  # by a refusal
-        if not could_lose_values and not self._is_of_unedited_module(label):
+        # A module that a call brings is first seen after that call. So its source tells edits, and not its values.
+        module, digest = self._saved.late_module_of(label)
+        is_unedited = digest and digest == self._source_digest(module)
+        refusal_could_lose_values = self._saved.endangered and (module or self._may_have_changed(label))
+        if not is_unedited and not refusal_could_lose_values:
             return False
         self.unchecked.append(label)
         return True
-
-    def _is_of_unedited_module(self, label: str) -> bool:
-        """A module that a call brings is first seen after that call. So its source tells edits, and not its values."""
-        module, digest = self._saved.late_module_of(label)
-        return bool(digest) and digest == self._source_digest(module)
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
