@@ -169,7 +169,7 @@ def of_function(function: Any) -> Any:
     """Reduce a method that needs `_super`, and what `functools.singledispatch` made, which holds weak references."""
     is_named_method = "." in function.__qualname__ and (has_name(function) or function in _super.made)
     cls = _super.class_of(function) if is_named_method else None
-    if cls is not None and not has_name(cls):
+    if cls is not None and not has_name(cls) and _super.is_available.get():
         return _super.method_for, (f"{function.__module__}:{function.__qualname__}", cls)
     if function.__code__ is not _DISPATCHING or has_name(function):
         return NotImplemented

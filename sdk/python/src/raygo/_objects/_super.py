@@ -6,15 +6,18 @@ one that has the module's code and globals, and the copy as its class.
 
 from __future__ import annotations
 
+import contextvars
 import functools
+import importlib
 import inspect
-import pkgutil
 import weakref
 from types import CellType, FunctionType
 from typing import Any
 
 # What `method_for` has returned. These are sent on in the same way, although their names stand for others.
 made: weakref.WeakSet[FunctionType] = weakref.WeakSet()
+# This is False while a class is pickled for an actor of 0.6.0, whose raygo lacks this module.
+is_available = contextvars.ContextVar("raygo_super_is_available", default=True)
 
 
 def class_of(function: FunctionType) -> type | None:
@@ -28,7 +31,9 @@ def class_of(function: FunctionType) -> type | None:
 
 def method_for(name: str, cls: type) -> FunctionType:
     """Return the method of a name such as "module:Class.method", for a copy of its class."""
-    method = _for_copy(pkgutil.resolve_name(name), cls)
+    module, _, path = name.rpartition(":")
+    function: Any = functools.reduce(getattr, path.split("."), importlib.import_module(module))
+    method = _for_copy(function, cls)
     made.add(method)
     return method
 
@@ -45,11 +50,14 @@ def _for_copy(function: FunctionType, cls: type) -> FunctionType:
 
 def _with_captured(function: FunctionType, old: Any, new: Any) -> FunctionType:
     """Copy a function, with another value in those variables of its closure that have `old`."""
-    closure = tuple(CellType(new) if _holds(cell, old) else cell for cell in function.__closure__ or ())
+    itself = CellType()  # A wrapper may name itself, as in `wrapper.calls += 1`.
+    cells = (CellType(new) if _holds(cell, old) else cell for cell in function.__closure__ or ())
+    closure = tuple(itself if _holds(cell, function) else cell for cell in cells)
     copy = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, closure)
     copy.__kwdefaults__ = function.__kwdefaults__
     functools.update_wrapper(copy, function)
     del vars(copy)["__wrapped__"]
+    itself.cell_contents = copy
     return copy
 
 
