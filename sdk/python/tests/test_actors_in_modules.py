@@ -8,7 +8,7 @@ from peers import run, write
 
 def test_methods_call_super(tmp_path):
     service = """
-        import functools, raygo, threading
+        import cloudpickle, functools, raygo, threading
         LOCK = threading.Lock()  # A copy of the globals could not have this.
         def logged(method):
             @functools.wraps(method)
@@ -28,13 +28,13 @@ def test_methods_call_super(tmp_path):
             @logged
             @logged
             def wrapped(self): return super().wrapped() + 1 + self.wrapped.was_called
-            def in_task(self): return raygo.get(raygo.remote(lambda copy: copy.plain()).remote(self))
+            def after_a_pickle(self): return Actor.plain(cloudpickle.loads(cloudpickle.dumps(self)))
     """
     script = """
         import raygo, service
         actor = service.Actor.remote()
         for _ in range(2):
-            print(raygo.get([actor.plain.remote(), actor.wrapped.remote(), actor.in_task.remote()]))
+            print(raygo.get([actor.plain.remote(), actor.wrapped.remote(), actor.after_a_pickle.remote()]))
             raygo.kill(actor, no_restart=False)
     """
     write(tmp_path, {"service.py": service, "main.py": script})
@@ -116,25 +116,3 @@ def test_the_constructor_s_connection_does_not_travel_with_a_task_of_the_module(
     script = "import raygo, service\nprint(raygo.get(service.Actor.remote().fan_out.remote()))"
     write(tmp_path, {"service.py": service, "main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "(None, [])\n"
-
-
-def test_the_class_for_an_upgrade_of_an_actor_of_0_6_names_nothing_that_its_raygo_lacks(tmp_path):
-    service = """
-        import raygo
-        @raygo.remote(checkpoint=True)
-        class Actor:
-            def text(self): return super().__repr__()
-    """
-    script = """
-        import raygo, service
-        from raygo._calls import _upgrade
-        def pickled(cls, plain=_upgrade._pickled):
-            print(b"_super" in plain(cls))
-            return plain(cls)
-        _upgrade._pickled = pickled
-        actor = raygo.upgrade(service.Actor.remote(), service.Actor)
-        _upgrade._CODE_LENGTH_OF_0_6 = len(actor._ray_target.interface.code)
-        raygo.upgrade(actor, service.Actor)
-    """
-    write(tmp_path, {"service.py": service, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "True\nFalse\n"

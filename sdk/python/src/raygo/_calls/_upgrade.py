@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import contextvars
 import hashlib
 import sys
 import zlib
@@ -14,7 +13,7 @@ from raygo._calls import _call, _identity, _notices
 from raygo._calls._actors import Actor
 from raygo._calls._interface import KEEP, SCRIPT_CLASSES, Interface
 from raygo._env import _guest, _runtime_env
-from raygo._objects import _session, _super, _values
+from raygo._objects import _session, _values
 from raygo._protocol import _wire
 from raygo.exceptions import RaySystemError
 
@@ -34,17 +33,14 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         )
     if unknown := interface.groups() - {None, *old.options.get("concurrency_groups", ())}:
         raise ValueError(f"an upgrade cannot add concurrency groups, and the actor lacks {sorted(map(str, unknown))}")
-    is_of_0_6 = len(old.code) == _CODE_LENGTH_OF_0_6
-    if is_of_0_6:
+    if len(old.code) == _CODE_LENGTH_OF_0_6:
         _notices.warn(
             f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
             "can mix up the classes, lambdas and settings in it: check the actor's answers"
         )
     recipes = _identity.recipes(interface.name)
     meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=recipes).encode()
-    context = contextvars.copy_context()
-    context.run(_super.is_available.set, not is_of_0_6)
-    code = context.run(_pickled, cls)
+    code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
     definition = {
         _wire.CLASS_FUNCTION: f"{interface.name}.__init__",
@@ -55,7 +51,7 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         },
         _wire.CLASS_CODE: code,
     }
-    keywords = {SCRIPT_CLASSES: context.run(_classes_of_script, session.inline * 3 // 4), KEEP: keep}
+    keywords = {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4), KEEP: keep}
     arguments, _ = _call.pack(session, (), keywords, None)
     try:
         session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})

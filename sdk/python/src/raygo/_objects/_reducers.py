@@ -18,7 +18,7 @@ from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _super, _tensors
+from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -166,11 +166,7 @@ def _cached_property(value: Any) -> Any:
 
 
 def of_function(function: Any) -> Any:
-    """Reduce a method that needs `_super`, and what `functools.singledispatch` made, which holds weak references."""
-    is_named_method = "." in function.__qualname__ and (has_name(function) or function in _super.made)
-    cls = _super.class_of(function) if is_named_method else None
-    if cls is not None and not has_name(cls) and _super.is_available.get():
-        return _super.method_for, (f"{function.__module__}:{function.__qualname__}", cls)
+    """Reduce what `functools.singledispatch` made. Its cache holds weak references, which cannot be pickled."""
     if function.__code__ is not _DISPATCHING or has_name(function):
         return NotImplemented
     return functools.singledispatch, (function.__wrapped__,), dict(function.registry), None, None, _register

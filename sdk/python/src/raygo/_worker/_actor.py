@@ -26,7 +26,7 @@ from raygo._worker import _process
 from raygo._worker._checkpoints import ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
-from raygo._worker._method import Call, Constructor, current, watching_globals
+from raygo._worker._method import Call, Constructor, current, prepare_class
 from raygo._worker._task import RESULT, Class, Task
 from raygo._worker._title import Title
 from raygo.exceptions import AsyncioActorExit
@@ -202,6 +202,7 @@ class Host:
         try:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
+            watching_globals = prepare_class(cls)
             if self.saver:
                 self.saver.watch(cls, self.constructor.cls)
             if self.saver and checkpoint:
@@ -210,7 +211,7 @@ class Host:
                 self.saver.instance = self._instance
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)
-            with watching_globals(cls):
+            with watching_globals:
                 self._instance = await _instantiate(cls, args, kwargs)
             if self.saver:
                 self.saver.instance = self._instance

@@ -128,12 +128,14 @@ class Constructor(Call):
         return self._result(_wire.STATUS_OK, monotonic_ns())
 
 
-def watching_globals(cls: type) -> contextlib.AbstractContextManager[None]:
-    """Watch the constructor of the copy of a module's decorated class, or of a class that derives from one."""
-    for base in filter(_reducers.is_copy, cls.__mro__):
+def prepare_class(cls: type) -> contextlib.AbstractContextManager[None]:
+    """Prepare each copy of a module's decorated class among a class's bases. Return a context for its constructor."""
+    context: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
+    for base in filter(_reducers.is_copy, reversed(cls.__mro__)):
         namesake = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
-        if "_ray_template" in getattr(namesake, "__dict__", {}):
-            from raygo._worker import _split_globals  # other actors start faster without it
+        if template := getattr(namesake, "__dict__", {}).get("_ray_template"):
+            from raygo._worker import _module_class  # other actors start faster without it
 
-            return _split_globals.watching(cls, base.__module__)
-    return contextlib.nullcontext()
+            _module_class.allow_super(base, template.cls)
+            context = _module_class.watching_globals(cls, base.__module__)
+    return context

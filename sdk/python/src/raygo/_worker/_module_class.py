@@ -1,21 +1,22 @@
-"""Warns where one method of a module's decorated class misses what another does to a global.
+"""Prepares a module's decorated class in its actor's process.
 
 Such a class travels by value, since its name stands for the decorated one. Its ordinary methods go by name, and have
 the globals of the imported module. Pickle finds no name for the others, such as `__init__` and properties, so those are
 *copied*, with the caller's values of the globals that they use.
 
-Nothing here joins the two, because programs rely on each. The constructor sees what the driver has set, a method may
-use a lock that no pickle could have, and a connection in the copies does not travel with the module's tasks.
+The two sets of globals stay apart, because programs rely on each. The constructor sees what the driver has set, a
+method may use a lock that no pickle could have, and a connection in the copies does not travel with the module's tasks.
 """
 
 from __future__ import annotations
 
 import contextlib
 import dis
+import functools
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterator
-from types import CodeType, FunctionType
+from types import CellType, CodeType, FunctionType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_own, uses, with_inner
@@ -25,9 +26,39 @@ _CONTAINERS = (dict, defaultdict, Counter, OrderedDict, list, set, deque)
 _CONSTRUCTORS = ("__new__", "__init__", "__post_init__")
 
 
+def allow_super(copy: type, original: type) -> None:
+    """Have the ordinary methods call `super()` for the copy of their class. The module's would refuse its instances."""
+    functions = _functions_of(copy)
+    new = {each: _with_class(each, copy) for each in functions if _calls_super_for(each, original)}
+    for cell in (cell for each in functions for cell in each.__closure__ or ()):  # of decorators
+        inner = contents(cell)
+        if type(inner) is FunctionType and inner in new:
+            cell.cell_contents = new[inner]
+    for name, member in list(vars(copy).items()):
+        if type(member) is FunctionType and member in new:
+            type.__setattr__(copy, name, new[member])
+            if vars(original).get(name) is member:
+                type.__setattr__(original, name, new[member])  # A pickle of the copy then still finds it by name.
+
+
+def _calls_super_for(function: FunctionType, cls: type) -> bool:
+    cells = dict(zip(function.__code__.co_freevars, function.__closure__ or (), strict=True))
+    return "__class__" in cells and contents(cells["__class__"]) is cls and "super" in names_in(function.__code__)
+
+
+def _with_class(function: FunctionType, cls: type) -> FunctionType:
+    cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+    closure = tuple(CellType(cls) if name == "__class__" else cell for name, cell in cells)
+    new = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, closure)
+    new.__kwdefaults__ = function.__kwdefaults__
+    for name in (*functools.WRAPPER_ASSIGNMENTS, "__dict__"):
+        setattr(new, name, getattr(function, name))
+    return new
+
+
 @contextlib.contextmanager
-def watching(cls: type, module: str) -> Iterator[None]:
-    """Watch the constructor of a class that has methods of a module, and then warn."""
+def watching_globals(cls: type, module: str) -> Iterator[None]:
+    """Watch a constructor, and then warn where one kind of method misses what the other does to a global."""
     functions = [each for each in _functions_of(cls) if each.__globals__.get("__name__") == module]
     named = [each for each in functions if each.__globals__ is vars(sys.modules[module])]
     copied = [each for each in functions if each.__globals__ is not vars(sys.modules[module])]
