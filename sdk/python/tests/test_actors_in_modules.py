@@ -116,3 +116,17 @@ def test_the_constructor_s_connection_does_not_travel_with_a_task_of_the_module(
     script = "import raygo, service\nprint(raygo.get(service.Actor.remote().fan_out.remote()))"
     write(tmp_path, {"service.py": service, "main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "(None, [])\n"
+
+
+def test_a_class_may_have_a_partial_method(tmp_path):
+    service = """
+        import functools, raygo
+        @raygo.remote
+        class Actor:
+            def power(self, base, exponent): return base**exponent
+            square = functools.partialmethod(power, exponent=2)
+            def nine(self): return self.square(3)
+    """
+    script = "import raygo, service\nprint(raygo.get(service.Actor.remote().nine.remote()))"
+    write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "9\n"

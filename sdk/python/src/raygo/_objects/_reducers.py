@@ -49,6 +49,8 @@ def reducer_of(cls: type) -> Reducer | None:
         return _lazy_imports.reduce
     if cls is itertools.count and sys.version_info >= (3, 14):
         return _count
+    if cls is functools.partialmethod and sys.version_info >= (3, 14):  # Its __new__ needs the function there.
+        return lambda method: (cls, (method.func,), vars(method))
     if cls is _sentinels.TYPE:
         return lambda sentinel: NotImplemented if has_name(sentinel) else _sentinels.reduce(sentinel)
     if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
