@@ -131,6 +131,28 @@ def test_an_edited_module_of_a_package_keeps_its_objects_when_its_import_moves_t
     assert upgraded(files, later).stdout == "106\n"
 
 
+def test_an_object_that_has_replaced_a_late_module_s_default_does_not_overwrite_it():
+    config = """
+        class Config:
+            def __init__(self, rate): self.rate = rate
+        DEFAULT = active = Config(1)
+        def configure(rate):
+            global active
+            active = Config(rate)
+            return active
+    """
+    service = """
+class Actor:
+    def __init__(self):
+        import config
+        self.config = config.configure(5)
+    def ask(self, key):
+        import config
+        return config.DEFAULT.rate, config.active.rate, """
+    files = {"config.py": config, "service.py": service + "0"}
+    assert upgraded(files, {"service.py": service + "100"}).stdout == "(1, 5, 100)\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

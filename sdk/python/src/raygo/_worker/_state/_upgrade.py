@@ -168,13 +168,14 @@ class Upgrade:
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         module, _ = self._saved.late_module_of(label)
-        if module and not self._names.candidates(self._saved.objects[label].names):
-            # A call may have made it before its module was first seen, or this process has not seen that module.
-            if module not in self._code.objects:
+        if module and (module not in self._code.objects or self._is_kept(label) or self._is_unchecked(label)):
+            # Its names may be those of another object, which a call had replaced. So find it as a restore does.
+            found = self._code.objects.get(label)
+            if self._names.about(found).digest != self._saved.objects[label].digest and not self._is_kept(label):
                 self.unchecked.append(label)
-            elif not self._is_kept(label) and not self._goes_unchecked(label):
-                raise MismatchError(f"the state has {label}, and {module} is edited: {how_to_keep(label)}")
-            return None
+            return found
+        if module and [type(each) for each in self._names.candidates(self._saved.objects[label].names)] != [cls]:
+            raise MismatchError(f"the state has {label}, and {module} is edited: {how_to_keep(label)}")
         found = self.find(label)
         if type(found) is not cls:
             if id(cls) not in self._code.labels and not _reducers.has_name(cls) and id(found) not in self._code.loaded:
@@ -244,14 +245,17 @@ class Upgrade:
 
     def _goes_unchecked(self, label: str) -> bool:
         """Say whether a saved value stays although the new code has another, and note it if so."""
+        if not self._is_unchecked(label):
+            return False
+        self.unchecked.append(label)
+        return True
+
+    def _is_unchecked(self, label: str) -> bool:
         # A module that a call brings is first seen after that call. So its source tells edits, and not its values.
         module, digest = self._saved.late_module_of(label)
         is_unedited = digest and digest == self._source_digest(module)
         refusal_could_lose_values = self._saved.endangered and (module or self._may_have_changed(label))
-        if not is_unedited and not refusal_could_lose_values:
-            return False
-        self.unchecked.append(label)
-        return True
+        return bool(is_unedited or refusal_could_lose_values)
 
     def _check_held(self, instance: Any) -> None:
         """An upgrade never edits the state. Nothing tells whether `self.plan = USUAL` means that value or that name."""
