@@ -130,3 +130,25 @@ def test_a_class_may_have_a_partial_method(tmp_path):
     script = "import raygo, service\nprint(raygo.get(service.Actor.remote().nine.remote()))"
     write(tmp_path, {"service.py": service, "main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "9\n"
+
+
+def test_the_constructor_s_exception_is_reported_even_if_it_is_frozen(tmp_path):
+    service = """
+        import dataclasses, raygo
+        @dataclasses.dataclass(frozen=True)
+        class ConfigError(Exception):
+            key: str
+        @raygo.remote
+        class Actor:
+            def __init__(self): raise ConfigError("path")
+            def ping(self): pass
+    """
+    script = """
+        import raygo, service
+        try:
+            raygo.get(service.Actor.remote().ping.remote())
+        except raygo.exceptions.ActorDiedError as error:
+            print("ConfigError" in str(error), "FrozenInstanceError" in str(error))
+    """
+    write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "True False\n"

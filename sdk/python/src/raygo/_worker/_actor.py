@@ -202,7 +202,7 @@ class Host:
         try:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
-            watching_globals = prepare_class(cls)
+            warn_of_globals = prepare_class(cls)
             if self.saver:
                 self.saver.watch(cls, self.constructor.cls)
             if self.saver and checkpoint:
@@ -211,8 +211,10 @@ class Host:
                 self.saver.instance = self._instance
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)
-            with watching_globals:
+            try:
                 self._instance = await _instantiate(cls, args, kwargs)
+            finally:  # They may be why the constructor has failed.
+                warn_of_globals()
             if self.saver:
                 self.saver.instance = self._instance
                 self.constructor.save(self.saver, INDEX)

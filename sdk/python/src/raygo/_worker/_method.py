@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import contextvars
 import sys
+from collections.abc import Callable
 from time import monotonic_ns
 from typing import Any
 
@@ -128,14 +128,14 @@ class Constructor(Call):
         return self._result(_wire.STATUS_OK, monotonic_ns())
 
 
-def prepare_class(cls: type) -> contextlib.AbstractContextManager[None]:
-    """Prepare each copy of a module's decorated class among a class's bases. Return a context for its constructor."""
-    context: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-    for base in filter(_reducers.is_copy, reversed(cls.__mro__)):
+def prepare_class(cls: type) -> Callable[[], None]:
+    """Prepare each copy of a module's decorated class among a class's bases. Call the result after the constructor."""
+    modules = []
+    for base in filter(_reducers.is_copy, cls.__mro__):
         namesake = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
         if template := getattr(namesake, "__dict__", {}).get("_ray_template"):
             from raygo._worker import _module_class  # other actors start faster without it
 
             _module_class.allow_super(base, template.cls)
-            context = _module_class.watching_globals(cls, base.__module__)
-    return context
+            modules.append(base.__module__)
+    return _module_class.watch_globals(cls, modules[0]) if modules else lambda: None

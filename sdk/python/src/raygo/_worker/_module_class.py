@@ -10,12 +10,11 @@ method may use a lock that no pickle could have, and a connection in the copies 
 
 from __future__ import annotations
 
-import contextlib
 import dis
 import functools
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Callable
 from types import CellType, CodeType, FunctionType
 from typing import Any
 
@@ -35,10 +34,10 @@ def allow_super(copy: type, original: type) -> None:
         if type(inner) is FunctionType and inner in new:
             cell.cell_contents = new[inner]
     for name, member in list(vars(copy).items()):
-        if type(member) is FunctionType and member in new:
-            type.__setattr__(copy, name, new[member])
+        if type(member) is FunctionType and (method := new.get(member)):
+            type.__setattr__(copy, name, method)
             if vars(original).get(name) is member:
-                type.__setattr__(original, name, new[member])  # A pickle of the copy then still finds it by name.
+                type.__setattr__(original, name, method)  # A pickle of the copy then still finds it by name.
 
 
 def _calls_super_for(function: FunctionType, cls: type) -> bool:
@@ -56,21 +55,21 @@ def _with_class(function: FunctionType, cls: type) -> FunctionType:
     return new
 
 
-@contextlib.contextmanager
-def watching_globals(cls: type, module: str) -> Iterator[None]:
-    """Watch a constructor, and then warn where one kind of method misses what the other does to a global."""
+def watch_globals(cls: type, module: str) -> Callable[[], None]:
+    """Return what warns, after the constructor, where one kind of method misses what the other does to a global."""
     functions = [each for each in _functions_of(cls) if each.__globals__.get("__name__") == module]
     named = [each for each in functions if each.__globals__ is vars(sys.modules[module])]
     copied = [each for each in functions if each.__globals__ is not vars(sys.modules[module])]
     copies = copied[0].__globals__ if copied and is_own(module) else {}
     first = {name: (value, _length(value)) for name, value in copies.items()}
-    try:
-        yield
-    finally:  # The constructor may fail for this very reason.
+
+    def warn() -> None:
         if copies and named:
             later = [each for each in copied if each.__name__ not in _CONSTRUCTORS]
             _warn(cls, named, _changed(copies, first) | _assigned_by(later))
             _warn(cls, later, _assigned_by(named) if later else set())
+
+    return warn
 
 
 def _functions_of(cls: type) -> list[FunctionType]:
