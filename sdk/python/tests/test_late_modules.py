@@ -153,6 +153,14 @@ class Actor:
     assert upgraded(files, {"service.py": service + "100"}).stdout == "(1, 5, 100)\n"
 
 
+def test_what_a_late_module_has_put_into_an_unedited_one_at_the_top_stays():
+    util = "SEEN = []\ndef log(): pass"
+    loader = "import util\ndef ask(key):\n    util.SEEN.append(key)\n    return len(util.SEEN)"
+    service = "from util import log\n" + ASKER.replace("        return", "        log()\n        return")
+    files = {"util.py": util, "loader.py": loader, "service.py": service + "0"}
+    assert upgraded(files, {"service.py": service + "100"}).stdout == "103\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

@@ -123,17 +123,13 @@ class Code:
             self.late.append(name)
             self._walk(root)
 
-    def is_brought_by_call(self, module: str) -> bool:
-        """Say whether a module was imported after the code was loaded."""
-        return module in sys.modules and module not in self._at_start
-
     def unlisted_modules(self) -> set[str]:
         """Return the modules that a restore may not import.
 
         `late` lacks one that a function takes from a package, so a restore leaves that out, with what it imports.
         """
-        listed = {name.partition(":")[0] for name in self.late}
-        unlisted = set(filter(self.is_brought_by_call, self._scopes)) - listed
+        listed = self._at_start | {name.partition(":")[0] for name in self.late}
+        unlisted = (self._scopes.keys() & sys.modules.keys()) - listed
         return unlisted if any("." in module for module in unlisted & self._named_by_imports()) else set()
 
     def _named_by_imports(self) -> set[str]:

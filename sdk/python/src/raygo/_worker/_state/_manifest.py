@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import pickle
 import struct
-from types import ModuleType
+from collections.abc import Mapping
+from types import MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
 from raygo._worker._state import _names
@@ -41,11 +42,8 @@ class Manifest(NamedTuple):
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
     # Those of `changed` in `Code.unlisted_modules`. A refused upgrade may lose them, since it ends in a restore.
     endangered: frozenset[str] = frozenset()
-    late_sources: tuple[tuple[str, bytes], ...] = ()  # see `Names.late_sources`
-
-    def late_module_of(self, label: str) -> tuple[str, bytes]:
-        """Return the module of a label with the digest of its source, if a call has brought it. Else both are empty."""
-        return max((each for each in self.late_sources if label.startswith(f"{each[0]}.")), default=("", b""))
+    # The `Names.source_of` each label that was first seen after a call. Its digest may include that call's changes.
+    late: Mapping[str, tuple[str, bytes]] = MappingProxyType({})
 
 
 class Used(NamedTuple):
@@ -94,8 +92,10 @@ class Writer:
             endangered = frozenset(label for label in changed if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)
-        late_sources = tuple(names.late_sources.items())
-        return Manifest(objects, initial, changed, classes, used.needs, recipes, endangered, late_sources)
+        seen_late = [label for label, value in values.items() if id(value) not in code.loaded]
+        seen_late += [label for label in initial if code.variables[label].is_seen_late]
+        late = {label: names.source_of(label) for label in seen_late}
+        return Manifest(objects, initial, changed, classes, used.needs, recipes, endangered, late)
 
     def _has_changed(self, label: str) -> bool:
         names = self._names

@@ -225,7 +225,7 @@ class Names:
         self._digests: dict[int, bytes] = {}
         self.initial: dict[str, bytes] = {}
         self.lazy: dict[str, str] = {}  # what each variable that began as a lazy import has imported, by label
-        self.late_sources: dict[str, bytes] = {}  # the `source_digest` of each module that a call has brought
+        self._sources: dict[str, bytes] = {}  # the `source_digest` of each module, from when it was first seen
         self._labels: set[str] = set()
         self.add_new()
 
@@ -244,6 +244,13 @@ class Names:
         while name and name not in self._recipes:
             name = name.rpartition(".")[0]
         return self._recipes.get(name)
+
+    def source_of(self, label: str) -> tuple[str, bytes]:
+        """Return the module of a variable or an object, and the digest of its source. A script's are empty."""
+        module = plain(label)
+        while module and module not in self._sources:
+            module = module.rpartition(".")[0]
+        return module, self._sources.get(module, b"")
 
     def data_of(self, classes: set[str]) -> dict[str, bytes]:
         """Return the digests that the actor's program has of the data of some classes: see `_class_data.of_script`."""
@@ -272,10 +279,10 @@ class Names:
             value = code.objects[label]
             if type(value) is dict:
                 queue.append((_of_globals(value), value))
-                if value.get("__name__") != "__main__":
-                    self._recipes |= _recipes.of_module(str(value.get("__name__")), code.cls.__name__)
-                if code.is_brought_by_call(label):
-                    self.late_sources[label] = source_digest(label)
+                module = str(value.get("__name__"))
+                if module != "__main__":
+                    self._recipes |= _recipes.of_module(module, code.cls.__name__)
+                    self._sources[module] = source_digest(module)
                 continue
             self._digests[id(value)] = self.digest(value, walk)
             has_name = type(value) is FunctionType and "<" not in value.__qualname__

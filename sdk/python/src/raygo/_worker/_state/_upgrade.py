@@ -167,7 +167,7 @@ class Upgrade:
 
     def instance(self, cls: type, label: str) -> Any:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
-        module, _ = self._saved.late_module_of(label)
+        module, _ = self._saved.late.get(label, ("", b""))
         if module and (module not in self._code.objects or self._is_kept(label) or self._is_unchecked(label)):
             # Its names may be those of another object, which a call had replaced. So find it as a restore does.
             found = self._code.objects.get(label)
@@ -251,8 +251,8 @@ class Upgrade:
         return True
 
     def _is_unchecked(self, label: str) -> bool:
-        # A module that a call brings is first seen after that call. So its source tells edits, and not its values.
-        module, digest = self._saved.late_module_of(label)
+        # What a call has brought into view has no known first value. So only its module's source tells an edit.
+        module, digest = self._saved.late.get(label, ("", b""))
         is_unedited = digest and digest == self._source_digest(module)
         refusal_could_lose_values = self._saved.endangered and (module or self._may_have_changed(label))
         return bool(is_unedited or refusal_could_lose_values)
