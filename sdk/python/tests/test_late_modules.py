@@ -161,6 +161,34 @@ def test_what_a_late_module_has_put_into_an_unedited_one_at_the_top_stays():
     assert upgraded(files, {"service.py": service + "100"}).stdout == "103\n"
 
 
+def test_an_object_stays_the_module_s_when_its_import_by_name_moves_to_the_top():
+    stats = "class Stats:\n    calls = 0\nSTATS = Stats()"
+    service = """
+class Actor:
+    def ask(self, key):
+        from stats import STATS
+        STATS.calls += 1
+        return STATS.calls + """
+    later = "from stats import STATS" + service.replace("from stats import STATS", "pass") + "100"
+    assert upgraded({"stats.py": stats, "service.py": service + "0"}, {"service.py": later}).stdout == "103\n"
+
+
+def test_a_comment_in_a_late_module_does_not_undo_what_the_constructor_has_set_there():
+    service = """
+class Actor:
+    def __init__(self):
+        import conf
+        conf.SETTINGS["fee"] = 1
+        self.tiers = conf.SETTINGS["tiers"]
+    def ask(self, key):
+        import conf
+        return conf.SETTINGS["fee"]"""
+    files = {"conf.py": "SETTINGS = {'fee': 0, 'tiers': [1]}", "service.py": service}
+    done = upgraded(files, {"conf.py": files["conf.py"] + "  # edited"})
+    assert done.stdout == "1\n"
+    assert 'keep=["conf.SETTINGS"]' in done.stderr
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

@@ -169,8 +169,7 @@ class Upgrade:
         """Return the new code's object for one that the old code has made, or None if the state keeps its own."""
         module, _ = self._saved.late.get(label, ("", b""))
         if module and (module not in self._code.objects or self._is_kept(label) or self._is_unchecked(label)):
-            # Its names may be those of another object, which a call had replaced. So find it as a restore does.
-            found = self._code.objects.get(label)
+            found = self._find_late(label, module)
             if self._names.about(found).digest != self._saved.objects[label].digest and not self._is_kept(label):
                 self.unchecked.append(label)
             return found
@@ -191,6 +190,16 @@ class Upgrade:
             self.untouched[id(found)] = found
             self._edited[id(found)] = label
         return found
+
+    def _find_late(self, label: str, module: str) -> Any:
+        """Find an object that was first seen after a call by its names, or else as a restore does, or return None."""
+        names = self._saved.objects[label].names
+        for each in self._names.candidates(names):
+            own_names = {_names.plain(name) for name in self._names.about(each).names if name.startswith(f"{module}.")}
+            # One with a further name may be a default, in whose place the call has put the saved object.
+            if own_names <= set(map(_names.plain, names)):
+                return each
+        return self._code.objects.get(label)
 
     def assign(self, label: str, value: Any) -> None:
         """Give a variable its saved value, unless it is a setting that only the new code has changed."""
@@ -213,7 +222,8 @@ class Upgrade:
         if initial and self._names.initial.get(target) != initial and not self._stays(label, target):
             is_replaced = self._saved.changed is not None and label in self._saved.changed and _is_whole(value)
             if not is_replaced and not self._goes_unchecked(label):
-                self._check_unchanged(label)
+                # Unless an edit explains the difference, the call that has brought it into view may have made that.
+                self._check_unchanged(label, label in self._saved.late and not self._is_edited_constant(label, target))
                 new = self._with_equal_parts(value, self._code.variables[target].read(), _MAX_DEPTH)
                 self._replaced[label] = value, new, self._is_edited_constant(label, target)
                 self._code.assign(target, new)
@@ -234,10 +244,10 @@ class Upgrade:
     def _may_have_changed(self, label: str) -> bool:
         return self._saved.changed is None or label in self._saved.changed
 
-    def _check_unchanged(self, label: str) -> None:
+    def _check_unchanged(self, label: str, is_changed: bool = False) -> None:
         if self._saved.changed is None:
             raise MismatchError(f"the new code changes {label}, and the actor may have too: upgrade it while it runs")
-        if label in self._saved.changed:
+        if is_changed or label in self._saved.changed:
             raise MismatchError(
                 f"the actor has changed {label}, which is another in the new code: "
                 f"{how_to_keep(label)}, and make any edit of it in a method"
