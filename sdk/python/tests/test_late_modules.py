@@ -189,6 +189,21 @@ class Actor:
     assert 'keep=["conf.SETTINGS"]' in done.stderr
 
 
+def test_a_list_that_only_the_constructor_has_filled_survives_the_move_of_its_edited_module_s_import():
+    service = """
+class Actor:
+    def __init__(self):
+        from app import book
+        self.users = book.USERS
+        book.USERS.append("ann")
+    def ask(self, key):
+        from app import book
+        return book.USERS, book.USERS is self.users, book.VERSION"""
+    files = {"app/__init__.py": "", "app/book.py": "USERS = []\nVERSION = 1", "service.py": service}
+    later = {"app/book.py": "USERS = []\nVERSION = 22", "service.py": "from app import book" + service}
+    assert upgraded(files, later).stdout == "(['ann'], True, 22)\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

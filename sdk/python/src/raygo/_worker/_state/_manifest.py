@@ -40,7 +40,7 @@ class Manifest(NamedTuple):
     classes: dict[str, Outline]  # by label, or by "module:name" if they are importable
     needs: set[tuple[str, str]]  # the globals that saved functions read, each with the label of its scope
     recipes: dict[str, bytes]  # see `Names.recipe`, and `Names.data_of` for the classes that are saved whole
-    # Those of `changed` in `Code.unlisted_modules`. A refused upgrade may lose them, since it ends in a restore.
+    # The labels in `Code.unlisted_modules`, known along with `changed`. A refusal may lose them: it ends in a restore.
     endangered: frozenset[str] = frozenset()
     # The `Names.source_of` each label that was first seen after a call. Its digest may include that call's changes.
     late: Mapping[str, tuple[str, bytes]] = MappingProxyType({})
@@ -89,7 +89,7 @@ class Writer:
             changed = {label for label, value in values.items() if names.digest(value) != objects[label].digest}
             changed |= set(filter(self._has_changed, initial))
             prefixes = tuple(f"{module}." for module in code.unlisted_modules())
-            endangered = frozenset(label for label in changed if label.startswith(prefixes))
+            endangered = frozenset(label for label in (*values, *initial) if label.startswith(prefixes))
         recipes = {label: recipe for label in (*values, *initial) if (recipe := names.recipe(label)) is not None}
         recipes |= names.data_of(used.copied)
         seen_late = [label for label, value in values.items() if id(value) not in code.loaded]
