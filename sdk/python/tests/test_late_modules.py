@@ -204,6 +204,23 @@ class Actor:
     assert upgraded(files, later).stdout == "(['ann'], True, 22)\n"
 
 
+def test_the_objects_of_a_late_module_s_list_stay_apart_when_a_setting_shifts_them():
+    bank = """
+        from settings import NAMES
+        class Account:
+            def __init__(self, name): self.name, self.sum = name, 0
+        ACCOUNTS = [Account(name) for name in NAMES]
+    """
+    service = """
+class Actor:
+    def ask(self, key):
+        import bank
+        bank.ACCOUNTS[1].sum += 1
+        return [(each.name, each.sum) for each in bank.ACCOUNTS]"""
+    files = {"bank.py": bank, "settings.py": "NAMES = ['ann', 'bob']", "service.py": service}
+    assert upgraded(files, {"settings.py": "NAMES = ['abe', 'ann', 'bob']"}).stdout == "[('ann', 0), ('bob', 3)]\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

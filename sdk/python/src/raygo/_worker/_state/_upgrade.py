@@ -192,14 +192,18 @@ class Upgrade:
         return found
 
     def _find_late(self, label: str, module: str) -> Any:
-        """Find an object that was first seen after a call by its names, or else as a restore does, or return None."""
+        """Find an object that was first seen after a call as a restore does, or under a new alias, or return None."""
+        if label in self._code.objects:
+            return self._code.objects[label]
         names = self._saved.objects[label].names
         for each in self._names.candidates(names):
             own_names = {_names.plain(name) for name in self._names.about(each).names if name.startswith(f"{module}.")}
             # One with a further name may be a default, in whose place the call has put the saved object.
-            if own_names <= set(map(_names.plain, names)):
+            is_same = own_names <= set(map(_names.plain, names))
+            has_other_label = self._code.labels[id(each)] in self._saved.objects
+            if is_same and not has_other_label and self._matched.setdefault(id(each), label) == label:
                 return each
-        return self._code.objects.get(label)
+        return None
 
     def assign(self, label: str, value: Any) -> None:
         """Give a variable its saved value, unless it is a setting that only the new code has changed."""
