@@ -221,6 +221,12 @@ class Actor:
     assert upgraded(files, {"settings.py": "NAMES = ['abe', 'ann', 'bob']"}).stdout == "[('ann', 0), ('bob', 3)]\n"
 
 
+def test_a_global_that_the_importing_call_has_created_stays():
+    loader = "def ask(key):\n    global total\n    total = 1 if key == 'a' else total + 1\n    return total"
+    files = {"loader.py": loader, "service.py": ASKER + "0"}
+    assert upgraded(files, {"service.py": ASKER + "100"}).stdout == "103\n"
+
+
 def test_an_upgrade_is_refused_rather_than_reset_a_value_that_looks_as_it_did_at_first():
     service = """
         class Actor:

@@ -212,8 +212,8 @@ class Upgrade:
         targets = [f"{self._code.labels[id(owner)]}.{name}" for owner in owners]
         existing = [target for target in targets if target in self._code.variables]
         initial = self._saved.initial[label]
-        if not existing and not initial and name in self._code.words:
-            existing = targets  # the actor has made it
+        if not existing and (not initial or label in self._saved.late) and name in self._code.words:
+            existing, initial = targets, b""  # The actor has made it, perhaps in the call that brought it into view.
         if len(existing) != 1:
             if type(value) is ModuleType and (not initial or name in self._code.words):
                 return  # An import has set it, as in its package.
