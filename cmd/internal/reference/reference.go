@@ -51,11 +51,30 @@ func write(page *strings.Builder, cmd *cobra.Command) {
 		page.WriteString("\n| flag | meaning |\n|---|---|\n")
 		flags.VisitAll(func(f *pflag.Flag) { writeFlag(page, f) })
 	}
+	var brief, others []*cobra.Command
 	for _, child := range cmd.Commands() {
-		if child.IsAvailableCommand() && child.Name() != "completion" {
-			write(page, child)
+		switch {
+		case !child.IsAvailableCommand() || child.Name() == "completion":
+		case cmd.HasParent() && isBrief(child):
+			brief = append(brief, child)
+		default:
+			others = append(others, child)
 		}
 	}
+	if len(brief) > 0 {
+		page.WriteString("\n")
+	}
+	for _, child := range brief {
+		fmt.Fprintf(page, "- `%s %s`: %s\n", cmd.CommandPath(), child.Use, child.Short)
+	}
+	for _, child := range others {
+		write(page, child)
+	}
+}
+
+// isBrief reports whether one line says all about cmd, so that it needs no section.
+func isBrief(cmd *cobra.Command) bool {
+	return cmd.Long == "" && cmd.Example == "" && !cmd.HasAvailableLocalFlags() && !cmd.HasSubCommands()
 }
 
 func writeFlag(page *strings.Builder, f *pflag.Flag) {

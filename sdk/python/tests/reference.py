@@ -17,8 +17,22 @@ HEAD = f"""\
 # Python reference
 
 The functions and classes of the package `raygo`, each under the first module that offers it. Start with
-[the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md)."""
+[the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md). `help` also describes the names
+that are deprecated, or only for libraries."""
 WIDTH = 120
+
+# These are for libraries, or deprecated, or do nothing. New programs do not use them, so the page leaves them out.
+LEFT_OUT = (
+    "raygo.client_builder.",
+    "raygo.cross_language.",
+    "raygo.data.",
+    "raygo.internal.",
+    "raygo.runtime_context.Process",
+    "raygo.scripts.",
+    "raygo.util.actor_group.",
+    "raygo.util.annotations.",
+    "raygo.util.joblib.ray_backend.",
+)
 
 Named = dict[str, griffe.Object]
 
@@ -126,18 +140,72 @@ def wrap(text: str, indent: str) -> str:
     return textwrap.fill(text, WIDTH, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)
 
 
+def public_bases(cls: griffe.Class, homes: dict[str, str]) -> list[griffe.Class]:
+    return [base for base in cls.mro() if base.path in homes]
+
+
+def own_members(cls: griffe.Class, homes: dict[str, str]) -> Named:
+    """Those that the entry of no base has."""
+    bases = [base.path for base in public_bases(cls, homes)]
+    return {name: member for name, member in offered_by(cls).items() if member.parent.path not in bases}
+
+
+def is_brief(thing: griffe.Object, homes: dict[str, str]) -> bool:
+    """Whether this is a class with only a name and one line of text, like most errors. It gets no section."""
+    if not thing.is_class or own_members(thing, homes):
+        return False
+    return "__init__" not in thing.all_members and "\n" not in docstring(thing)
+
+
+def brief_entries(classes: list[griffe.Class], homes: dict[str, str]) -> str:
+    """A list, in which classes with the same base and text share an item."""
+    names: dict[tuple[str, str], list[str]] = {}
+    for cls in classes:
+        bases = public_bases(cls, homes)
+        base = f" (subclass of `{last_name(homes[bases[0].path])}`)" if bases else ""
+        names.setdefault((base, docstring(cls)), []).append(f"`{last_name(homes[cls.path])}`")
+    return "\n".join(wrap(f"- {', '.join(alike)}{base}: {text}", "  ") for (base, text), alike in names.items())
+
+
 def entry(path: str, thing: griffe.Object, homes: dict[str, str]) -> Iterator[str]:
     yield f"### {path}"
-    yield f"```py\n{wrap(signature(path.rpartition('.')[2], thing), '    ')}\n```"
+    if thing.is_function or "__init__" in thing.all_members:
+        yield f"```py\n{wrap(signature(last_name(path), thing), '    ')}\n```"
     yield prose(thing)
     if not thing.is_class:
         return
-    bases = [base.path for base in thing.mro() if base.path in homes]
-    if bases:
-        yield f"A subclass of {link(homes[bases[0]])}."
-    for name, member in offered_by(thing).items():
-        if member.parent.path not in bases:
-            yield wrap(f"- `{signature(name, member)}`:", "  ") + "\n" + textwrap.indent(prose(member), "  ")
+    for base in public_bases(thing, homes)[:1]:
+        home = homes[base.path]
+        yield f"A subclass of `{home}`." if is_brief(base, homes) else f"A subclass of {link(home)}."
+    for name, member in own_members(thing, homes).items():
+        if docstring(member) != "Deprecated.":
+            yield member_entry(signature(name, member), member)
+
+
+def entries(things: Named, homes: dict[str, str]) -> Iterator[str]:
+    """The entries of one module. Functions that share a long list of parameters, as in util.state, show it once."""
+    brief = [thing for thing in things.values() if is_brief(thing, homes)]
+    if brief:
+        yield brief_entries(brief, homes)
+    alike: dict[tuple[str, ...], Named] = {}
+    for path, thing in things.items():
+        if not is_brief(thing, homes):
+            is_long = thing.is_function and len(thing.parameters) >= 4
+            alike.setdefault(tuple(parameters(thing)) if is_long else (path,), {})[path] = thing
+    for (path, thing), *others in (group.items() for group in alike.values()):
+        yield from entry(path, thing, homes)
+        if others:
+            yield "With the same parameters:"
+        for other_path, other in others:
+            yield member_entry(f"{last_name(other_path)}(...) -> {other.returns}", other)
+
+
+def member_entry(head: str, thing: griffe.Object) -> str:
+    return wrap(f"- `{head}`:", "  ") + "\n" + textwrap.indent(prose(thing), "  ")
+
+
+def last_name(path: str) -> str:
+    return path.rpartition(".")[2]
 
 
 def link(heading: str) -> str:
@@ -153,14 +221,14 @@ def page(modules: list[griffe.Module]) -> str:
     blocks = []
     for module in modules:
         offered = {f"{module.path}.{name}": thing for name, thing in offered_by(module).items()}
-        own = {path: thing for path, thing in offered.items() if homes[thing.path] == path}
+        shown = {path: thing for path, thing in offered.items() if not path.startswith(LEFT_OUT)}
+        own = {path: thing for path, thing in shown.items() if homes[thing.path] == path}
         if not own:
             continue
         contents.append(link(module.path))
         # The docstring of the package itself goes on about its private layers.
         blocks += [f"## {module.path}", prose(module) if module.parent else docstring(module).splitlines()[0]]
-        for path, thing in own.items():
-            blocks += entry(path, thing, homes)
+        blocks += entries(own, homes)
     return "\n\n".join([HEAD, wrap(", ".join(contents), ""), *blocks]) + "\n"
 
 
