@@ -366,7 +366,7 @@ func (c *Replica) recover(outdated bool) {
 	}
 }
 
-// host is a Replica as its log sees it. It implements replica.Host, which documents the methods.
+// host is a Replica as its log sees it. It implements replica.Host and replica.Impatient, which document the methods.
 type host struct{ *Replica }
 
 func (h host) Reset() { h.state = job.New(h.id) }

@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// The peer that runs a submitted program, the script, owns its job. The script then needs no other machine than a
-// quorum of the log, and of two peers only its own. A job does not move to a draining or transient peer, whose script
+// The peer that runs a submitted program, the script, owns its job. The script then needs only a quorum of the log. In
+// a cluster of two, its own machine is enough. A job does not move to a draining or transient peer, whose script
 // depends on another owner.
 //
 // Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after msg.GiveUpAfter
