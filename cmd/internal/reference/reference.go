@@ -62,7 +62,7 @@ func write(page *strings.Builder, cmd *cobra.Command) {
 		}
 	}
 	if len(brief) > 0 {
-		page.WriteString("\n")
+		page.WriteString("\nSubcommands without a section:\n\n")
 	}
 	for _, child := range brief {
 		fmt.Fprintf(page, "- `%s %s`: %s\n", cmd.CommandPath(), child.Use, child.Short)

@@ -17,8 +17,8 @@ HEAD = f"""\
 # Python reference
 
 The functions and classes of the package `raygo`, each under the first module that offers it. Start with
-[the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md). `help` also describes the names
-that are deprecated, or only for libraries."""
+[the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md). Only `help()` describes the
+names that are deprecated, do nothing or serve libraries."""
 WIDTH = 120
 
 # These are for libraries, or deprecated, or do nothing. New programs do not use them, so the page leaves them out.
@@ -26,11 +26,13 @@ LEFT_OUT = (
     "raygo.client_builder.",
     "raygo.cross_language.",
     "raygo.data.",
+    "raygo.experimental.internal_kv.internal_kv_get_gcs_client",
     "raygo.internal.",
     "raygo.runtime_context.Process",
     "raygo.scripts.",
     "raygo.util.actor_group.",
     "raygo.util.annotations.",
+    "raygo.util.debug.",
     "raygo.util.joblib.ray_backend.",
 )
 
@@ -178,7 +180,7 @@ def entry(path: str, thing: griffe.Object, homes: dict[str, str]) -> Iterator[st
         home = homes[base.path]
         yield f"A subclass of `{home}`." if is_brief(base, homes) else f"A subclass of {link(home)}."
     for name, member in own_members(thing, homes).items():
-        if docstring(member) != "Deprecated.":
+        if not docstring(member).endswith("Deprecated."):
             yield member_entry(signature(name, member), member)
 
 
@@ -186,6 +188,7 @@ def entries(things: Named, homes: dict[str, str]) -> Iterator[str]:
     """The entries of one module. Functions that share a long list of parameters, as in util.state, show it once."""
     brief = [thing for thing in things.values() if is_brief(thing, homes)]
     if brief:
+        yield "Classes without a section:"
         yield brief_entries(brief, homes)
     alike: dict[tuple[str, ...], Named] = {}
     for path, thing in things.items():
@@ -195,7 +198,7 @@ def entries(things: Named, homes: dict[str, str]) -> Iterator[str]:
     for (path, thing), *others in (group.items() for group in alike.values()):
         yield from entry(path, thing, homes)
         if others:
-            yield "With the same parameters:"
+            yield "Other functions with these parameters:"
         for other_path, other in others:
             yield member_entry(f"{last_name(other_path)}(...) -> {other.returns}", other)
 
