@@ -48,7 +48,10 @@ func TestActorsAreSeenFromAnyPeerAndAfterARestart(t *testing.T) {
 
 	member := parrotActor.Options(raygo.InGroup(group, 0), raygo.NumCPUs(1)).Remote(ctx)
 	s.say(member, "in a group")
-	s.until("the actor in the history on disk", func() bool { return inHistory(t, c.Dir(), member.ID(), "ALIVE") })
+	// The history has no order among actors, so the new one can be on disk before the other's death.
+	s.until("both actors in the history on disk", func() bool {
+		return inHistory(t, c.Dir(), member.ID(), "ALIVE") && inHistory(t, c.Dir(), polly.ID(), "DEAD")
+	})
 	owner.Kill()
 	other.Kill()
 	owner.Start()

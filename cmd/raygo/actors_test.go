@@ -36,10 +36,15 @@ var (
 // prints waits until a command prints all of some texts.
 func (s *seen) prints(command string, texts ...string) {
 	s.t.Helper()
+	last := ""
 	s.until(fmt.Sprintf("%q in raygo %s", texts, command), func() bool {
-		_, out, _ := try(s.t, strings.Fields(command)...)
+		_, out, errOut := try(s.t, strings.Fields(command)...)
 		for _, text := range texts {
 			if !strings.Contains(out, text) {
+				if out+errOut != last {
+					last = out + errOut
+					s.t.Logf("raygo %s does not print %q yet:\n%s", command, text, last)
+				}
 				return false
 			}
 		}
