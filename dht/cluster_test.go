@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -130,31 +129,8 @@ func eventually(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// said waits until a peer has announced all that it holds, and those it told have stored it. An
-// announcement has no answer, so the peer itself knows only that it was sent.
+// said waits until a peer has announced all that it holds.
 func (c *cluster) said(d *DHT) {
 	c.t.Helper()
 	eventually(c.t, "all is announced", func() bool { return d.Stats().Queued == 0 })
-	for hash, keepers := range placed(d) {
-		for _, keeper := range c.peers {
-			if !slices.Contains(keepers, keeper.self) {
-				continue
-			}
-			eventually(c.t, "the record is stored", func() bool {
-				holders, err := keeper.kad.ProviderStore().GetProviders(c.t.Context(), []byte(hash))
-				return err == nil && slices.ContainsFunc(holders, func(h peer.AddrInfo) bool { return h.ID == d.self })
-			})
-		}
-	}
-}
-
-// placed returns the peers that were sent each of d's records, by multihash.
-func placed(d *DHT) map[string][]peer.ID {
-	d.announce.mu.Lock()
-	defer d.announce.mu.Unlock()
-	keepers := map[string][]peer.ID{}
-	for hash, e := range d.announce.entries {
-		keepers[hash] = e.placed
-	}
-	return keepers
 }

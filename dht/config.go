@@ -14,24 +14,20 @@ import (
 
 // Errors that callers can test for.
 var (
-	ErrFull     = errors.New("dht: table is full")  // a bound of Config is reached
-	ErrClosed   = errors.New("dht: closed")         // after Close
-	ErrNotFound = errors.New("dht: no such record") // nobody asked has one
-	// ErrStale: another record has a higher epoch, or the same epoch and a smaller peer ID.
-	ErrStale   = errors.New("dht: a newer record of ownership exists")
-	ErrInvalid = errors.New("dht: invalid record of ownership") // wrong signature, job, size or form
+	ErrFull   = errors.New("dht: table is full") // a bound of Config is reached
+	ErrClosed = errors.New("dht: closed")        // after Close
 )
 
 // Config says how a peer takes part. The zero value of a field is its default.
 type Config struct {
-	Host    host.Host // required; its key signs records of ownership
+	Host    host.Host // required
 	Cluster string    // required: the cluster's ID, part of the protocol's name
 
 	// Alive reports what the failure detector thinks of a peer; one that is
 	// not alive is neither asked nor named. nil: everybody is.
 	Alive func(peer.ID) bool
-	// Member reports whether a peer may be in the routing table and sign
-	// records. nil: everybody who got past the handshake.
+	// Member reports whether a peer may be in the routing table.
+	// nil: everybody who got past the handshake.
 	Member func(peer.ID) bool
 	// Members lists known members to dial when the routing table is small. If it is nil, others
 	// have to connect to us.
@@ -43,20 +39,14 @@ type Config struct {
 	// a record: 8 up to 200 peers, 20 above.
 	Peers int
 
-	// Superseded, if set, is called when another record beats one that this peer maintains: the job
-	// has a new owner. It must not block.
-	Superseded func(OwnerRecord)
-
 	// Reprovide is how often an announcement is repeated (10 min). A record expires after three
 	// times that.
 	Reprovide     time.Duration
-	OwnerAge      time.Duration // how long peers keep a record of ownership that is not put again (1 h)
-	LookupTimeout time.Duration // the longest a Providers or Owner takes (1 s)
+	LookupTimeout time.Duration // the longest a Providers takes (1 s)
 
 	MaxProvided int // CIDs that this peer announces (32,768)
 	MaxQueue    int // how many of those may wait for their first announcement (16,384)
-	MaxOwners   int // jobs whose record this peer keeps alive (4,096)
-	MaxRecords  int // records kept for all peers, of each kind (262,144); one peer may have an eighth
+	MaxRecords  int // records kept for all peers (262,144); one peer may have an eighth
 	Workers     int // peers told, and lookups made, at the same time (4)
 
 	Registerer prometheus.Registerer // nil: not counted anywhere
@@ -88,21 +78,15 @@ func (c *Config) check() error {
 	if c.Members == nil {
 		c.Members = func() []peer.AddrInfo { return nil }
 	}
-	if c.Superseded == nil {
-		c.Superseded = func(OwnerRecord) {}
-	}
 	or(&c.Reprovide, 10*time.Minute)
-	or(&c.OwnerAge, time.Hour)
 	or(&c.LookupTimeout, time.Second)
 	or(&c.MaxProvided, 32<<10)
 	or(&c.MaxQueue, 16<<10)
-	or(&c.MaxOwners, 4<<10)
 	or(&c.MaxRecords, 256<<10)
 	or(&c.Workers, 4)
 	or(&c.Logger, slog.New(slog.DiscardHandler))
 	for name, n := range map[string]int{
-		"MaxProvided": c.MaxProvided, "MaxQueue": c.MaxQueue, "MaxOwners": c.MaxOwners, "MaxRecords": c.MaxRecords,
-		"Workers": c.Workers,
+		"MaxProvided": c.MaxProvided, "MaxQueue": c.MaxQueue, "MaxRecords": c.MaxRecords, "Workers": c.Workers,
 	} {
 		if n < 0 {
 			return fmt.Errorf("dht: %s is %d", name, n)

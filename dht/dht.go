@@ -9,10 +9,10 @@ import (
 	"time"
 
 	kad "github.com/libp2p/go-libp2p-kad-dht"
-	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
-	"github.com/libp2p/go-libp2p-kad-dht/records"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/raygo/raygo/internal/beat"
 )
 
 // closeTimeout is how long Close waits for kad-dht, whose streams may hang on a
@@ -25,13 +25,9 @@ type DHT struct {
 	cfg       Config
 	self      peer.ID
 	kad       *kad.IpfsDHT
-	messenger *pb.ProtocolMessenger
 	protocol  protocol.ID // kad-dht's
-	withdraw  protocol.ID // see withdrawProtocol
-	// providers has the records of who holds what, and values those of who owns a job. This peer
-	// keeps both for the cluster.
+	records   protocol.ID // see recordsProtocol
 	providers *recordStore
-	values    *recordStore
 	metrics   *metrics
 
 	// met wakes maintainTable. vacated says that a peer was removed from the table since it last looked.
@@ -39,8 +35,7 @@ type DHT struct {
 	vacated atomic.Bool
 
 	announce *announcer
-	owners   *owners
-	// handlers counts the streams of withdrawals that are being served.
+	// handlers counts the streams of recordsProtocol that are being served.
 	handlers sync.WaitGroup
 
 	ctx    context.Context // ends with Close
@@ -62,18 +57,16 @@ func New(cfg Config) (*DHT, error) {
 	d := &DHT{
 		cfg: cfg, self: cfg.Host.ID(), metrics: m, met: make(chan struct{}, 1),
 		protocol:  prefix + "/kad/1.0.0",
-		withdraw:  prefix + withdrawProtocol,
-		providers: newRecordStore(cfg.MaxRecords, provider, m.refused.WithLabelValues("provider")),
-		values:    newRecordStore(cfg.MaxRecords, signer, m.refused.WithLabelValues("owner")),
+		records:   prefix + recordsProtocol,
+		providers: newRecordStore(cfg.MaxRecords, 3*cfg.Reprovide),
 	}
 	d.announce = newAnnouncer(d)
-	d.owners = newOwners(d)
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	if err := d.open(prefix); err != nil {
 		d.cancel()
 		return nil, fmt.Errorf("join hash table of cluster %s: %w", cfg.Cluster, err)
 	}
-	cfg.Host.SetStreamHandler(d.withdraw, d.serveWithdrawals)
+	cfg.Host.SetStreamHandler(d.records, d.serve)
 	if err := m.register(cfg.Registerer, d); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
@@ -90,36 +83,20 @@ func (d *DHT) open(prefix protocol.ID) (err error) {
 		kad.BucketSize(c.bucket()),
 		kad.Concurrency(4),
 		kad.Resiliency(3),
-		kad.Validator(validator{cluster: c.Cluster, member: c.Member}),
 		kad.BootstrapPeersFunc(c.Members),
 		kad.RoutingTableRefreshPeriod(5 * time.Minute),
 		kad.RoutingTableRefreshQueryTimeout(2 * time.Second),
 		// Skip dead peers: each can delay a query by 10 s.
 		kad.QueryFilter(func(_ any, ai peer.AddrInfo) bool { return c.Alive(ai.ID) }),
 		kad.RoutingTableFilter(func(_ any, p peer.ID) bool { return c.Member(p) }),
-		kad.MaxRecordAge(c.OwnerAge),
-		kad.ValueGCInterval(c.OwnerAge / 4),
-		kad.ProviderDatastore(d.providers),
-		kad.ValueDatastore(d.values),
-		kad.ProviderManagerOpts(
-			records.ProvideValidity(3*c.Reprovide),
-			records.ProviderAddrTTL(3*c.Reprovide),
-			records.CleanupInterval(c.Reprovide/2),
-			records.Cache(noCache{}),
-		),
+		kad.DisableValues(),
+		kad.DisableProviders(), // see recordsProtocol
 	}
 	if c.Addrs != nil {
 		options = append(options, kad.DisableAutoRefresh())
 	}
 	d.kad, err = kad.New(c.Host, options...)
-	if err != nil {
-		return err
-	}
-	d.messenger, err = pb.NewProtocolMessenger(d.kad.MessageSender())
-	if err != nil {
-		return errors.Join(err, d.kad.Close())
-	}
-	return nil
+	return err
 }
 
 // errRunClosed ends a Run that Close has stopped.
@@ -141,7 +118,11 @@ func (d *DHT) Run(ctx context.Context) error {
 	defer context.AfterFunc(d.ctx, func() { cancel(errRunClosed) })()
 	var wg sync.WaitGroup
 	wg.Go(func() { d.announce.run(ctx) })
-	wg.Go(func() { d.owners.run(ctx) })
+	wg.Go(func() {
+		for beat.Sleep(ctx, d.cfg.Reprovide/2) {
+			d.providers.sweep()
+		}
+	})
 	wg.Go(func() { d.maintainTable(ctx) })
 	wg.Wait()
 	return context.Cause(ctx)
@@ -165,7 +146,6 @@ type Stats struct {
 	Provided int // CIDs that this peer announces
 	Queued   int // those of them that wait for their first announcement
 	Records  int // provider records kept for the cluster
-	Owners   int // jobs whose record this peer keeps alive
 }
 
 // Stats counts what is in the tables.
@@ -173,7 +153,6 @@ func (d *DHT) Stats() Stats {
 	held, queued := d.announce.len()
 	return Stats{
 		Peers: d.kad.RoutingTable().Size(), Provided: held, Queued: queued, Records: d.providers.len(),
-		Owners: d.owners.len(),
 	}
 }
 
@@ -186,9 +165,8 @@ func (d *DHT) Close() error {
 		d.cancel()
 		d.runMu.Unlock()
 		d.cfg.Host.RemoveStreamHandler(d.protocol)
-		d.cfg.Host.RemoveStreamHandler(d.withdraw)
+		d.cfg.Host.RemoveStreamHandler(d.records)
 		d.announce.close()
-		d.owners.close()
 		done := make(chan error, 1)
 		go func() {
 			d.runs.Wait()

@@ -68,12 +68,6 @@ func TestAlonePeerSaysItLater(t *testing.T) {
 	if err := d.Provide(key(1)); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.PutOwner(t.Context(), OwnerRecord{Job: job(1)}); err != nil {
-		t.Fatalf("a peer alone puts a record: %v", err)
-	}
-	if r, err := d.Owner(t.Context(), job(1)); err != nil || r.Peer != d.self {
-		t.Errorf("a peer alone finds its own record: %v, %v", r, err)
-	}
 	if found, err := d.Providers(t.Context(), key(1), 1); err != nil || len(found) != 0 {
 		t.Errorf("a peer alone finds %v, %v", found, err)
 	}
@@ -84,8 +78,7 @@ func TestAlonePeerSaysItLater(t *testing.T) {
 	c.said(d)
 	eventually(t, "the record came along", func() bool {
 		found, _ := other.Providers(t.Context(), key(1), 1)
-		_, err := other.Owner(t.Context(), job(1))
-		return len(found) == 1 && err == nil
+		return len(found) == 1
 	})
 	// A third peer is a reason to have more copies than one.
 	c.add()
@@ -146,9 +139,6 @@ func TestDeadPeersCostNoTime(t *testing.T) {
 	if err != nil || slices.Contains(found, c.peers[11].self) {
 		t.Errorf("a dead holder is named: %v, %v", found, err)
 	}
-	if err := asker.PutOwner(t.Context(), OwnerRecord{Job: job(9)}); err != nil {
-		t.Errorf("put of an owner beside dead peers: %v", err)
-	}
 }
 
 func TestWithdrawnHoldingsVanish(t *testing.T) {
@@ -206,16 +196,15 @@ func TestAPeerTakesBackItsOwnRecordsAlone(t *testing.T) {
 	}
 	c.said(c.peers[1])
 	eventually(t, "the record is there", func() bool { return c.peers[0].Stats().Records == 1 })
-	w := []withdrawal{{key: key(1).Hash()}}
 	err := c.peers[0].cfg.Host.Connect(t.Context(),
 		peer.AddrInfo{ID: c.peers[2].self, Addrs: c.peers[2].cfg.Host.Addrs()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.peers[2].sendWithdrawals(t.Context(), c.peers[0].self, w, []int{0}); err != nil {
+	if _, err := c.peers[2].request(t.Context(), c.peers[0].self, opWithdraw, key(1).Hash()); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.peers[1].sendWithdrawals(t.Context(), c.peers[2].self, w, []int{0}); err != nil {
+	if _, err := c.peers[1].request(t.Context(), c.peers[2].self, opWithdraw, key(1).Hash()); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the holder's own word counts", func() bool { return c.peers[2].Stats().Records == 0 })
@@ -226,7 +215,7 @@ func TestAPeerTakesBackItsOwnRecordsAlone(t *testing.T) {
 
 func TestAFullQueueSaysSo(t *testing.T) {
 	reg := prometheus.NewRegistry()
-	c := newCluster(t, 1, func(c *Config) { c.MaxQueue, c.MaxProvided, c.MaxOwners, c.Registerer = 3, 4, 1, reg })
+	c := newCluster(t, 1, func(c *Config) { c.MaxQueue, c.MaxProvided, c.Registerer = 3, 4, reg })
 	d := c.peers[0]
 	for i := range 3 {
 		if err := d.Provide(key(i)); err != nil {
@@ -247,16 +236,6 @@ func TestAFullQueueSaysSo(t *testing.T) {
 	if err := d.Provide(key(4)); !errors.Is(err, ErrFull) {
 		t.Errorf("beyond the table: %v", err)
 	}
-	if err := d.PutOwner(t.Context(), OwnerRecord{Job: job(1)}); err != nil {
-		t.Error(err)
-	}
-	if err := d.PutOwner(t.Context(), OwnerRecord{Job: job(2)}); !errors.Is(err, ErrFull) {
-		t.Errorf("beyond the table of owners: %v", err)
-	}
-	d.DropOwner(job(1))
-	if err := d.PutOwner(t.Context(), OwnerRecord{Job: job(2)}); err != nil {
-		t.Error(err)
-	}
 	all, err := reg.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -269,8 +248,8 @@ func TestAFullQueueSaysSo(t *testing.T) {
 			}
 		}
 	}
-	if full != 3 {
-		t.Errorf("%v refusals counted, want 3", full)
+	if full != 2 {
+		t.Errorf("%v refusals counted, want 2", full)
 	}
 }
 
@@ -293,12 +272,6 @@ func TestClosed(t *testing.T) {
 	}
 	if _, err := d.Providers(t.Context(), key(1), 1); !errors.Is(err, ErrClosed) {
 		t.Errorf("Providers: %v", err)
-	}
-	if err := d.PutOwner(t.Context(), OwnerRecord{}); !errors.Is(err, ErrClosed) {
-		t.Errorf("PutOwner: %v", err)
-	}
-	if _, err := d.Owner(t.Context(), job(1)); !errors.Is(err, ErrClosed) {
-		t.Errorf("Owner: %v", err)
 	}
 	if err := d.Run(context.Background()); !errors.Is(err, ErrClosed) || !errors.Is(err, context.Canceled) {
 		t.Errorf("Run: %v", err)

@@ -59,9 +59,6 @@ func (d *DHT) maintainTable(ctx context.Context) {
 		if size != before {
 			pause, look = joinFirst, time.Now().Add(joinFirst)
 			poke(d.announce.met)
-			if size > before {
-				d.owners.refreshSoon(before < d.cfg.bucket())
-			}
 		}
 		before = size
 		if size < d.cfg.bucket() && !time.Now().Before(look) {

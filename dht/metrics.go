@@ -15,7 +15,6 @@ type metrics struct {
 	unsaid     prometheus.Counter // withdrawals not told to anybody
 	lookups    *prometheus.CounterVec
 	seconds    *prometheus.HistogramVec
-	owners     *prometheus.CounterVec
 	removed    prometheus.Counter
 	collectors []prometheus.Collector
 }
@@ -38,15 +37,13 @@ func newMetrics() *metrics {
 	m.refused = counts("refused_total", "Records not kept because a table was full, by kind.", "kind")
 	m.withdrawn = count("withdrawn_total", "Announcements withdrawn.")
 	m.unsaid = count("withdrawals_unsaid_total", "Withdrawals that reached no peer; their records expire.")
-	m.lookups = counts("lookups_total", "Lookups by kind (providers, owner) and outcome (found, none, late).",
+	m.lookups = counts("lookups_total", "Lookups by kind (providers) and outcome (found, none, late).",
 		"kind", "outcome")
 	m.seconds = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "raygo_dht_lookup_duration_seconds", Help: "How long lookups took, by kind.",
 		Buckets: []float64{.0001, .0003, .001, .003, .01, .03, .1, .3, 1, 3},
 	}, []string{"kind"})
 	m.collectors = append(m.collectors, m.seconds)
-	m.owners = counts("owner_puts_total",
-		"Job ownership records written to the DHT, by outcome (placed, later, stale).", "outcome")
 	m.removed = count("dead_removed_total", "Peers taken out of the routing table because they are dead.")
 	m.begin()
 	return m
@@ -55,18 +52,15 @@ func newMetrics() *metrics {
 // begin creates every series with the value 0, so that rates include the first increment.
 func (m *metrics) begin() {
 	for vec, values := range map[*prometheus.CounterVec][]string{
-		m.placed: {"placed", "nobody"}, m.full: {"provided", "queue", "owners"}, m.refused: {"provider", "owner"},
-		m.owners: {"placed", "later", "stale"},
+		m.placed: {"placed", "nobody"}, m.full: {"provided", "queue"}, m.refused: {"provider"},
 	} {
 		for _, v := range values {
 			vec.WithLabelValues(v)
 		}
 	}
-	for _, kind := range []string{"providers", "owner"} {
-		m.seconds.WithLabelValues(kind)
-		for _, outcome := range []string{"found", "none", "late"} {
-			m.lookups.WithLabelValues(kind, outcome)
-		}
+	m.seconds.WithLabelValues("providers")
+	for _, outcome := range []string{"found", "none", "late"} {
+		m.lookups.WithLabelValues("providers", outcome)
 	}
 }
 
@@ -82,8 +76,6 @@ func (m *metrics) register(reg prometheus.Registerer, d *DHT) error {
 		gauge("provided", "Objects this peer announces.", func(s Stats) int { return s.Provided }),
 		gauge("queued", "Objects not announced yet.", func(s Stats) int { return s.Queued }),
 		gauge("records", "Provider records kept for the cluster.", func(s Stats) int { return s.Records }),
-		gauge("owners",
-			"Jobs whose ownership record this peer refreshes in the DHT.", func(s Stats) int { return s.Owners }),
 	)
 	if reg == nil {
 		return nil

@@ -12,20 +12,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-const (
-	placeTimeout = 5 * time.Second // for one lookup of where a record belongs
-	tellTimeout  = 2 * time.Second // for one message to a peer
-)
+// placeTimeout limits one lookup of where a record belongs.
+const placeTimeout = 5 * time.Second
 
 // placeAll announces a batch of provider records. It finds the peers that are to keep each record, and then
 // sends each peer all of its records in a row.
 func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 	d := a.d
 	for _, e := range batch {
-		// Store it here too, because others may ask us.
-		if err := d.kad.ProviderStore().AddProvider(ctx, e.key, peer.AddrInfo{ID: d.self}); err != nil {
-			d.cfg.Logger.Debug("own record not kept", "err", err)
-		}
+		d.keep(e.key, d.self) // Others may ask this peer too.
 	}
 	targets := a.targets(ctx, batch)
 	records := map[peer.ID][]int{} // each peer's records, as indexes into the batch
@@ -37,7 +32,12 @@ func (a *announcer) placeAll(ctx context.Context, batch []*entry) {
 	var mu sync.Mutex
 	placed := make([][]peer.ID, len(batch))
 	d.each(records, func(p peer.ID, list []int) {
-		n := d.tell(ctx, p, batch, list)
+		keys := make([][]byte, len(list))
+		for i, place := range list {
+			keys[i] = batch[place].key
+		}
+		n := d.tell(ctx, p, opPut, keys)
+		d.metrics.told.Add(float64(n))
 		mu.Lock()
 		defer mu.Unlock()
 		for _, i := range list[:n] {
@@ -63,21 +63,16 @@ func (d *DHT) each(records map[peer.ID][]int, f func(peer.ID, []int)) {
 	wg.Wait()
 }
 
-// tell sends a peer its records and returns how many were sent; a peer that fails once is not tried
-// again in this batch.
-func (d *DHT) tell(ctx context.Context, p peer.ID, batch []*entry, list []int) int {
-	self := peer.AddrInfo{ID: d.self, Addrs: d.kad.FilteredAddrs()}
-	for n, i := range list {
-		one, cancel := context.WithTimeout(ctx, tellTimeout)
-		err := d.messenger.PutProviderAddrs(one, p, batch[i].key, self)
-		cancel()
-		if err != nil {
+// tell stores or withdraws records at a peer, and returns how many of the first keys the peer has confirmed.
+func (d *DHT) tell(ctx context.Context, p peer.ID, op byte, keys [][]byte) (confirmed int) {
+	for part := range slices.Chunk(keys, maxItems) {
+		if _, err := d.request(ctx, p, op, part...); err != nil {
 			d.cfg.Logger.Debug("peer not told of holdings", "peer", p, "err", err)
-			return n
+			break
 		}
-		d.metrics.told.Inc()
+		confirmed += len(part)
 	}
-	return len(list)
+	return confirmed
 }
 
 // targets finds for each record of a batch the peers that are to keep it.

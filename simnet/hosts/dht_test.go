@@ -15,7 +15,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/simnet/hosts"
 )
@@ -29,7 +28,6 @@ type tables struct {
 
 	mu   sync.Mutex
 	dead map[peer.ID]bool
-	lost []dht.OwnerRecord // what peers were told that has taken their jobs
 }
 
 func newTables(w *hosts.World, n int) *tables {
@@ -50,11 +48,6 @@ func (s *tables) open(p *hosts.Peer) *dht.DHT {
 		Host: p.Host, Cluster: "sim",
 		Alive:   func(id peer.ID) bool { s.mu.Lock(); defer s.mu.Unlock(); return !s.dead[id] },
 		Members: func() []peer.AddrInfo { return slices.Clone(known) },
-		Superseded: func(r dht.OwnerRecord) {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.lost = append(s.lost, r)
-		},
 	})
 	if err != nil {
 		s.w.T.Fatal(err)
@@ -112,10 +105,6 @@ func TestTableOfThirtyPeers(t *testing.T) {
 		announced := w.Eventually("all is announced", 20*time.Second, func() bool {
 			return holder.Stats().Queued+s.d[29].Stats().Queued == 0
 		})
-		job := raygo.JobID{1}
-		if err := holder.PutOwner(w.T.Context(), dht.OwnerRecord{Job: job, Epoch: 1}); err != nil {
-			w.T.Fatal(err)
-		}
 		look := func(phase string, d *dht.DHT, want ...peer.ID) (slowest time.Duration) {
 			for i := range 60 {
 				start := time.Now()
@@ -148,9 +137,6 @@ func TestTableOfThirtyPeers(t *testing.T) {
 		if after > before+200*time.Millisecond {
 			w.T.Errorf("lookups took %s beside the dead, %s without", after, before)
 		}
-		if r, err := s.d[5].Owner(w.T.Context(), job); err != nil || r.Peer != s.p[12].ID {
-			w.T.Errorf("the owner is %v, %v", r.Peer, err)
-		}
 		w.T.Logf("met in %s, 120 announced in %s, slowest lookup %s, beside ten dead %s (all virtual)",
 			met, announced, before, after)
 	})
@@ -170,9 +156,6 @@ func TestWhatIsSaidEarlyIsFoundLater(t *testing.T) {
 			if err := s.d[0].Provide(name(i)); err != nil {
 				w.T.Fatal(err)
 			}
-			if err := s.d[0].PutOwner(w.T.Context(), dht.OwnerRecord{Job: raygo.JobID{byte(i)}, Epoch: 1}); err != nil {
-				w.T.Fatal(err)
-			}
 		}
 		w.Eventually("all is announced", 10*time.Second, func() bool { return s.d[0].Stats().Queued == 0 })
 		time.Sleep(2 * time.Minute)
@@ -184,9 +167,6 @@ func TestWhatIsSaidEarlyIsFoundLater(t *testing.T) {
 			d := s.d[3+i]
 			if found, err := d.Providers(w.T.Context(), name(i), 1); !slices.Equal(found, []peer.ID{s.p[0].ID}) {
 				w.T.Errorf("peer %d finds object %d at %v, %v", 3+i, i, found, err)
-			}
-			if r, err := d.Owner(w.T.Context(), raygo.JobID{byte(i)}); err != nil || r.Peer != s.p[0].ID {
-				w.T.Errorf("peer %d finds the owner of job %d at %v, %v", 3+i, i, r.Peer, err)
 			}
 		}
 	})
@@ -223,37 +203,14 @@ func TestAPartitionedTableComesTogether(t *testing.T) {
 		})
 		w.Partition([]string{"peer0", "peer1", "peer2"}, []string{"peer3", "peer4", "peer5"})
 		time.Sleep(3 * time.Minute)
-		job := raygo.JobID{2}
-		if err := s.d[0].PutOwner(w.T.Context(), dht.OwnerRecord{Job: job, Epoch: 1}); err != nil {
-			w.T.Fatal(err)
-		}
-		if err := s.d[5].PutOwner(w.T.Context(), dht.OwnerRecord{Job: job, Epoch: 2}); err != nil {
-			w.T.Fatal(err)
-		}
 		if err := s.d[5].Provide(name(1)); err != nil {
 			w.T.Fatal(err)
 		}
-		if r, err := s.d[1].Owner(w.T.Context(), job); err != nil || r.Epoch != 1 {
-			w.T.Errorf("this side of the partition believes %+v, %v", r, err)
-		}
 		w.Heal()
-		took := w.Eventually("both sides believe the higher epoch", 3*time.Minute, func() bool {
-			for _, d := range s.d {
-				if r, err := d.Owner(w.T.Context(), job); err != nil || r.Epoch != 2 {
-					return false
-				}
-			}
-			return true
-		})
 		holders := w.Eventually("a holder of the other side is found", 12*time.Minute, func() bool {
 			found, _ := s.d[1].Providers(w.T.Context(), name(1), 2)
 			return len(found) == 1
 		})
-		w.Eventually("the owner that was cut off learns of its successor", 3*time.Minute, func() bool {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			return len(s.lost) == 1 && s.lost[0].Peer == s.p[5].ID && s.lost[0].Epoch == 2
-		})
-		w.T.Logf("owners agree %s, holders are found %s after the partition", took, holders)
+		w.T.Logf("holders are found %s after the partition", holders)
 	})
 }

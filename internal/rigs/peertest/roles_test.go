@@ -311,13 +311,6 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 			t.Error("it is served objects")
 		}
 	}
-	owner := dht.OwnerRecord{Job: job, Epoch: 1}
-	if err := owner.Sign(l.stand.ClusterID(), l.key); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	_ = l.dht.PutOwner(ctx, owner)
-	cancel()
 
 	waitFor(t, "a peer's records are kept", func() bool {
 		return witness.dhtHas(cidOf(t, honest.id), honest.id)
@@ -327,11 +320,6 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 	})
 	if witness.dhtHas(cidOf(t, l.id), l.id) {
 		t.Error("its record is in the hash table")
-	}
-	if r, err := witness.dht.Owner(t.Context(), job); err == nil {
-		t.Errorf("its record of ownership is in the hash table: %+v", r)
-	} else if !errors.Is(err, dht.ErrNotFound) {
-		t.Log(err)
 	}
 	for _, p := range peers {
 		if lists(t, p, l.id) {

@@ -19,6 +19,7 @@ func TestALargeCluster(t *testing.T) {
 	runLarge(t, func(s *site) {
 		s.gainsAPeer()
 		s.answersACommand()
+		s.findsADetachedJob()
 		s.losesItsLeader()
 		s.isIdle()
 		s.outlivesATenth()
@@ -70,6 +71,21 @@ func (s *site) answersACommand() {
 	s.exit["command"]()
 	time.Sleep(10 * time.Second)
 	askAll("p1")
+}
+
+// findsADetachedJob checks that a program finds the owner of a job by a question to all, which dials few peers.
+func (s *site) findsADetachedJob() {
+	_, creator := s.mustSession("p3", raygo.Detached())
+	s.check(creator.Close())
+	time.Sleep(10 * time.Second)
+	begin, dials := time.Now(), s.Dials()
+	ctx, attached := s.mustSession("p8", raygo.Attach(creator.JobID()))
+	s.T.Logf("a program has attached to a job after %s, by %d dials", time.Since(begin), s.Dials()-dials)
+	if most := s.neighbours() + 4; s.Dials()-dials > most {
+		s.T.Errorf("that is more than %d", most)
+	}
+	s.check(attached.EndJob(ctx))
+	s.check(attached.Close())
 }
 
 // losesItsLeader ends the machine of the peer that has run longest, which founds and leads the directory.

@@ -278,7 +278,7 @@ func (s *search) verdict() error {
 		"there is no job %s on this peer or on others that it knows of; see 'raygo list jobs'", s.id)
 }
 
-// seekJob looks for the owner of a job, the likeliest peers first, and asks it to open the job here. It returns nil if
+// seekJob looks for the owner of a job, first at the one that it knows, and asks it to open the job here. It returns nil if
 // the owner will. known is the job if it is open here already, or nil.
 func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) error {
 	id := q.Job
@@ -294,12 +294,9 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 	if known != nil {
 		likely = append(likely, known.Owner())
 	}
-	if record, err := k.Mesh.DHT.Owner(ctx, id); err == nil {
-		likely = append(likely, record.Peer.String())
-	}
 	s.expect(k.Mesh.Absent()...)
 	asked := map[string]bool{}
-	for _, peers := range [][]string{slices.Compact(likely), k.Mesh.Linked()} {
+	for _, peers := range [][]string{likely, k.Mesh.Linked()} {
 		peers = slices.DeleteFunc(peers, func(p string) bool { return asked[p] || !k.Mesh.IsLinked(p) })
 		answers := k.askToShow(ctx, peers, q)
 		if slices.ContainsFunc(answers, func(a showReply) bool { return a.Shown }) {

@@ -1,6 +1,5 @@
-// Package detached looks after the jobs that outlive their driver and their owner. It publishes who owns
-// them, finds them for programs that attach, tells a driver when it may leave, and hands them over when
-// this peer leaves.
+// Package detached looks after the jobs that outlive their driver and their owner. It finds them for programs
+// that attach, tells a driver when it may leave, and hands them over when this peer leaves.
 //
 // A job's state is a log that is replicated by Raft. The peer that leads is the job's owner, and the
 // others with a copy are its followers. To "show" a job to a peer is for the owner to open the job there,
@@ -15,10 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/node/history"
@@ -54,17 +50,12 @@ type Config struct {
 }
 
 // Keeper looks after the detached jobs at one peer.
-type Keeper struct {
-	Config
-	// publishing is a lock that is held while a job's owner is published. It is a channel because
-	// waiting for a mutex would stop virtual time in tests.
-	publishing chan struct{}
-}
+type Keeper struct{ Config }
 
 // New makes a Keeper.
-func New(cfg Config) *Keeper { return &Keeper{Config: cfg, publishing: make(chan struct{}, 1)} }
+func New(cfg Config) *Keeper { return &Keeper{Config: cfg} }
 
-// Followed publishes a job's owner and followers in the background. The loop is held.
+// Followed notes a job's term and followers. The loop is held.
 func (k *Keeper) Followed(e *msg.JobFollowed) {
 	j := k.Jobs.Get(e.Job)
 	if k.Mesh == nil || k.Loop.Stopped() || j == nil {
@@ -81,39 +72,6 @@ func (k *Keeper) Followed(e *msg.JobFollowed) {
 	j.ShareShortLog(e.Followers...)
 	if k.Transient && was == nil {
 		k.Loop.Go(func() { k.passOn(j, e.Term) })
-	}
-	k.Loop.Go(func() { k.publish(e.Job) })
-}
-
-// publish puts a job's current owner into the DHT. Calls run one at a time, so the latest state
-// wins. If the job ended meanwhile, the record is dropped again.
-func (k *Keeper) publish(id raygo.JobID) {
-	m := k.Mesh
-	k.publishing <- struct{}{}
-	defer func() { <-k.publishing }()
-	now := func() *msg.JobFollowed {
-		k.Loop.Lock()
-		defer k.Loop.Unlock()
-		if j := k.Jobs.Get(id); j != nil && j.Owner() == "" {
-			return j.Followed
-		}
-		return nil
-	}
-	e := now()
-	if e == nil {
-		return
-	}
-	r := dht.OwnerRecord{Job: id, Epoch: uint64(e.Term), Peer: k.Self.Membership.Certificate().Peer}
-	for _, g := range e.Followers {
-		if p, err := peer.Decode(g); err == nil {
-			r.Followers = append(r.Followers, p)
-		}
-	}
-	if err := m.DHT.PutOwner(k.Loop.Context(), r); err != nil && k.Loop.Context().Err() == nil {
-		k.Logger.Warn("publish where a job is", "job", id, "err", err)
-	}
-	if now() == nil {
-		m.DHT.DropOwner(id)
 	}
 }
 

@@ -140,9 +140,6 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 	}
 	j.Dismiss(why)
 	j.Discard()
-	if t.Mesh != nil && j.HasLog() {
-		t.Mesh.DHT.DropOwner(id)
-	}
 	return j
 }
 

@@ -42,8 +42,8 @@ type Job struct {
 	Arena     *os.File
 	ArenaSize uint64
 
-	// Followed has the term and the followers of a job that this peer owns, as published in the
-	// DHT. It is nil if there are none to publish. The loop guards it.
+	// Followed has the term and the followers of a job that this peer owns.
+	// It is nil if there are none. The loop guards it.
 	Followed *msg.JobFollowed
 
 	// Unpacking is held while the working directory is unpacked.

@@ -37,7 +37,6 @@ func (t *Table) Moved(e *msg.JobMoved) {
 	}
 	if j.Owner() == "" {
 		j.handed, j.Followed = true, nil
-		t.Mesh.DHT.DropOwner(j.ID)
 	}
 	j.owner.Store(&e.Owner)
 	j.askForOutput()
