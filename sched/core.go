@@ -111,7 +111,6 @@ func New(cfg Config) *Core {
 	c.owners = owner.NewOwners(cfg, &c.step, ownerHost{c}, c.placer, c.exec)
 	c.detached = failover.New(cfg, &c.step, c.presence, failoverHost{c})
 	c.placer.Awaited, c.placer.ChildrenRun = c.isAwaited, executorHost{c}.ChildrenRun
-	c.placer.HasPrivateTasks = c.hasPrivateTasks
 	return c
 }
 

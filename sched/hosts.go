@@ -186,9 +186,3 @@ func (h ownerHost) Expire(id raygo.JobID, why string) {
 	j.done.Expired = why
 	j.finish(&msg.JobEnded{Job: id, Reason: why})
 }
-
-// hasPrivateTasks answers for place.Placer.HasPrivateTasks.
-func (c *Core) hasPrivateTasks(id raygo.JobID, peer string) bool {
-	o := c.ownerOf(id)
-	return o != nil && o.HasPrivateTasks(peer)
-}

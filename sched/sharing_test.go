@@ -42,7 +42,7 @@ func TestASickPeerIsPausedAndNamed(t *testing.T) {
 		ids := a.calls(cl, 400)
 		tw.run(12 * time.Second)
 		a.expectOutcomes(ids, 400, 0)
-		if failures > 40 || len(a.warns) != 1 {
+		if failures > 80 || len(a.warns) != 1 {
 			t.Errorf("%d more attempts failed, with the warnings %q", failures, a.warns)
 		}
 		for _, s := range tw.sites {

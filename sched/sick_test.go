@@ -30,10 +30,9 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 	}{
 		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
 		{"after two", 2, 3, 0, 500 * time.Millisecond},
-		{"as a last attempt", 1, 1, time.Second, 4 * time.Second},
-		{"as the first probe", 3, 10, 0, 500 * time.Millisecond},
-		{"one at a time, while the job runs elsewhere", 7, 10, 7 * time.Second, 10 * time.Second},
-		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 35 * time.Second},
+		{"after many", 7, 10, 0, 3 * time.Second},
+		{"as a last attempt", 1, 1, 29 * time.Second, 32 * time.Second},
+		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 32 * time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tw, a := crowd(t, 1, 1)
@@ -62,11 +61,11 @@ func TestARetryPrefersAnotherPeerWithRoom(t *testing.T) {
 }
 
 // One peer fails an attempt with one probability, and the others with another.
-func TestAPeerIsSickOnlyIfItFailsClearlyMoreOften(t *testing.T) {
+func TestAPeerIsNamedOnlyIfItKeepsFailing(t *testing.T) {
 	for _, c := range []struct {
 		there, elsewhere float64
 		isSick           bool
-	}{{0.05, 0.05, false}, {0.5, 0.5, false}, {0.8, 0.8, false}, {0.9, 0.02, true}, {1, 0.5, true}} {
+	}{{0.05, 0.05, false}, {0.5, 0.5, false}, {0.9, 0.02, true}, {1, 0.5, true}} {
 		tw := newCluster(t, 3, 2)
 		a, dice := tw.sites[0].start(), rand.New(rand.NewPCG(1, 1))
 		ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
@@ -159,7 +158,6 @@ func TestRetriesReachEveryIdlePeer(t *testing.T) {
 	}
 }
 
-// The bad inputs make many failures in a row look likely, so the broken peer does not become suspect.
 func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
@@ -200,7 +198,7 @@ func TestBadInputsDoNotHoldUpADrain(t *testing.T) {
 }
 
 // Other tasks keep the peer busy after a short outage, so it is never idle.
-func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
+func TestRetriesReturnToAFailingPeerThatHasOtherWork(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
@@ -216,7 +214,7 @@ func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
 	}}, opts()), 8)
 	tw.run(100 * time.Millisecond)
 	a.calls(a.define("short", &kind{run: 200 * time.Millisecond}, opts()), 400)
-	tw.run(6 * time.Second)
+	tw.run(33 * time.Second)
 	a.expectOutcomes(ids, 8, 0)
 }
 
@@ -224,11 +222,6 @@ func TestRetriesReturnToASuspectPeerThatHasOtherWork(t *testing.T) {
 func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 	k := newTalk(t)
 	busy := k.near.define("busy", &kind{run: 8 * time.Second}, opts())
-	k.caller.submit(busy)
-	k.run(10 * time.Millisecond)
-	// Its wait is in vain, so later ones are cut short. The owner has not yet heard of the next private task then.
-	k.owner.submit(k.owner.define("flaky", failingFirst(1), opts(func(o *raygo.Options) { o.MaxRetries = 1 })))
-	k.run(10 * time.Second)
 	k.caller.submit(busy)
 	k.run(10 * time.Millisecond)
 	ids := k.owner.calls(k.owner.define("f", &kind{do: func(s *site, e *msg.Execute) {
@@ -242,16 +235,36 @@ func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 	k.owner.expectOutcomes(ids, 10, 0)
 }
 
-// Otherwise a waiting last attempt could go to a broken peer just before the freed slot is offered.
-func TestAPeerCountsAsBusyWithPrivateTasksALittleLonger(t *testing.T) {
-	k := newTalk(t)
-	k.caller.submit(k.near.define("busy", &kind{run: 3 * time.Second}, opts()))
-	k.run(4500 * time.Millisecond)
-	if !k.owner.c.hasPrivateTasks(k.owner.job, k.near.id) {
-		t.Error("it does not count just after its task has ended")
+// failingAt is a function that fails at once at a peer or for a bad input, and otherwise runs for a while.
+func failingAt(broken *site, isBad map[raygo.TaskID]bool, run time.Duration) *kind {
+	return &kind{do: func(s *site, e *msg.Execute) {
+		if s == broken || isBad[e.Task] {
+			s.endAfter(time.Millisecond, e, raygo.StatusRetry, func() {})
+			return
+		}
+		s.endAfter(run, e, raygo.StatusOK, func() {})
+	}}
+}
+
+func TestABatchOfLongCallsSurvivesABrokenPeerAndBadInputs(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	ids := a.calls(a.define("f", failingAt(tw.sites[1], isBad, 5*time.Minute), opts()), 20)
+	for _, id := range ids[5:12] {
+		isBad[id.Task()] = true
 	}
-	k.run(3 * time.Second)
-	if k.owner.c.hasPrivateTasks(k.owner.job, k.near.id) {
-		t.Error("it still counts seconds later")
-	}
+	tw.run(2 * time.Hour)
+	a.expectOutcomes(ids, 13, 7)
+}
+
+func TestABadInputDoesNotWaitForALongCallAtAnotherPeer(t *testing.T) {
+	tw := newCluster(t, 2, 1)
+	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	f := a.define("f", failingAt(nil, isBad, 2*time.Hour), opts())
+	a.submit(f)
+	tw.run(time.Second)
+	bad := a.calls(f, 2)
+	isBad[bad[0].Task()], isBad[bad[1].Task()] = true, true
+	tw.run(33 * time.Second)
+	a.expectOutcomes(bad, 0, 2)
 }

@@ -191,8 +191,8 @@ func TestWorkersThatRunAreUsed(t *testing.T) {
 	a.expectOutcomes(ids, 20, 0)
 }
 
-// lacking is a function that misses a module at some peers, before it begins or after.
-func lacking(code raygo.Code, run time.Duration, at ...*site) *kind {
+// lacking is a function that misses a module at some peers, before it begins.
+func lacking(run time.Duration, at ...*site) *kind {
 	return &kind{do: func(s *site, e *msg.Execute) {
 		if !slices.Contains(at, s) {
 			s.tw.after(run, func() { s.finish(e, msg.Value{Kind: msg.Inline}) })
@@ -202,7 +202,7 @@ func lacking(code raygo.Code, run time.Duration, at ...*site) *kind {
 			s.over(&msg.Result{
 				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusFailed,
 				Outcomes: []msg.Outcome{{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "ImportError"))}},
-				Refusal:  raygo.Fail(code, "no module named x"),
+				Refusal:  raygo.Fail(raygo.CodeSetup, "no module named x"),
 			})
 		})
 	}}
@@ -210,19 +210,13 @@ func lacking(code raygo.Code, run time.Duration, at ...*site) *kind {
 
 func TestAPeerLacksAModule(t *testing.T) {
 	for _, tc := range []struct {
-		name    string
-		code    raygo.Code
-		retries int
-		at      []int
-		failed  int
+		name   string
+		at     []int
+		failed int
 	}{
-		{"to load it, at the owner", raygo.CodeSetup, 0, []int{0}, 0},
-		{"to load it, at all others", raygo.CodeSetup, 0, []int{1, 2}, 0},
-		{"to load it, everywhere", raygo.CodeSetup, 0, []int{0, 1, 2}, 30},
-		{"in the body, at the owner", raygo.CodeApp, 1, []int{0}, 0},
-		{"in the body, at another", raygo.CodeApp, 1, []int{1}, 0},
-		{"in the body, without retries", raygo.CodeApp, 0, []int{1}, 2},
-		{"in the body, everywhere", raygo.CodeApp, -1, []int{0, 1, 2}, 30},
+		{"to load it, at the owner", []int{0}, 0},
+		{"to load it, at all others", []int{1, 2}, 0},
+		{"to load it, everywhere", []int{0, 1, 2}, 30},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tw := newCluster(t, 3, 2)
@@ -235,7 +229,7 @@ func TestAPeerLacksAModule(t *testing.T) {
 				run = 10 * time.Millisecond
 			}
 			a := tw.sites[0].start()
-			f := a.define("f", lacking(tc.code, run, at...), opts(func(o *raygo.Options) { o.MaxRetries = tc.retries }))
+			f := a.define("f", lacking(run, at...), opts(noRetries))
 			ids := a.calls(f, 30)
 			tw.run(16 * run)
 			a.expectOutcomes(ids, 30-tc.failed, tc.failed)
@@ -260,9 +254,9 @@ func TestOneTaskLacksAModuleEverywhere(t *testing.T) {
 	var bad raygo.ObjectID
 	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		if e.Task == bad.Task() {
-			lacking(raygo.CodeSetup, 0, s).do(s, e)
+			lacking(0, s).do(s, e)
 		} else {
-			lacking(raygo.CodeSetup, 10*time.Millisecond).do(s, e)
+			lacking(10*time.Millisecond).do(s, e)
 		}
 	}}, opts())
 	ids := a.calls(f, 500)

@@ -356,7 +356,7 @@ func (h *actor) ended(e *msg.Result) {
 		creation.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes})
 	case failed:
 		r := msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes}
-		if e.Refusal != nil && e.Refusal.Code == raygo.CodeSetup { // a constructor that began is not run again
+		if e.Refusal != nil {
 			r.Failure = creation.class.noteHealth(e)
 		}
 		creation.end(r)

@@ -137,7 +137,7 @@ type Result struct {
 	Outcomes []Outcome
 
 	// Refusal is set if the attempt failed for want of something that other machines may have. Its
-	// code is CodeSetup if the function had not begun, and otherwise CodeApp.
+	// code is CodeSetup, since the function has not begun.
 	Refusal *raygo.Failure
 }
 

@@ -30,7 +30,7 @@ func (o *Owner) Tally(from string, m *msg.Tally) {
 		o.Apply(o.State.Counting(int(m.Finished), int(m.Failed)))
 	}
 	if m.Unfinished != nil {
-		o.backlog.set(from, m.Unfinished, o.g.step.Now)
+		o.backlog.set(from, m.Unfinished)
 	}
 	skew := o.g.step.Now.UnixNano() - m.Now
 	for i := range m.Samples {

@@ -7,15 +7,14 @@ import (
 	"github.com/raygo/raygo/sched/place"
 )
 
-// A refusal is a report which blames the peer and not the task. It has one of three forms:
+// A refusal is a report which blames the peer and not the task. It has one of two forms:
 //
 //	status           code of Failure  meaning
 //	Died             Setup            no worker starts there
 //	Failed or Retry  Setup            the worker could not load the function or its arguments
-//	Failed or Retry  App              the function began, and then missed a module
 //
-// The log knows no refusals. While other peers are left, it is told that the task has not started, or
-// in the last case that it asks for a retry. After that it is told what the peer reported.
+// The log knows no refusals. While other peers are left, it is told that the task has not started.
+// After that it is told what the peer reported.
 func isRefusal(r *msg.TaskResult) bool {
 	if r.Failure == nil {
 		return false
@@ -38,14 +37,9 @@ func (o *Owner) rewriteRefusal(e *job.End) (hopeless Rerouter) {
 	if !ok {
 		return nil
 	}
-	why := place.Refusal{
-		Peer: e.Peer, Reason: e.Failure.Message,
-		NoWorker: e.Status == raygo.StatusDied, Begun: e.Failure.Code != raygo.CodeSetup,
-	}
+	why := place.Refusal{Peer: e.Peer, Reason: e.Failure.Message, NoWorker: e.Status == raygo.StatusDied}
 	elsewhere := router.Refuse(&t.Ticket, why)
 	switch {
-	case elsewhere && why.Begun:
-		e.Status = raygo.StatusRetry
 	case elsewhere:
 		e.Status, e.Failure, e.Outcomes = raygo.StatusNotStarted, nil, nil
 	case why.NoWorker:

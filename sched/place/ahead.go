@@ -28,9 +28,6 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 	if cl.mean >= aheadRemoteIn && cl.pl.slowestRTT <= cl.mean/10 {
 		return nil // aheadDepth is 0 for every peer
 	}
-	if cl.retries.Len() > 0 { // They take only free slots.
-		return nil
-	}
 	var best *target
 	far := cl.near().limit
 	for _, p := range cl.feasible() {
@@ -38,7 +35,7 @@ func (cl *Class) aheadTarget(t *ready.Ticket) *target {
 		if to == nil || to.running == 0 || to.stalled || p.rtt > far {
 			continue
 		}
-		if cl.Len() < to.running {
+		if cl.Len() < to.running || cl.retryFor(p) != nil { // A retry takes only a free slot.
 			continue
 		}
 		depth := cl.aheadDepth(p)
@@ -63,7 +60,7 @@ func (cl *Class) sendAheadTo(st *site) {
 	if st.peer == &cl.pl.self || st.stalled || st.given == 0 || cl.opts.MaxCalls > 0 || cl.opts.Generator {
 		return
 	}
-	for !cl.AtLimit() && cl.retries.Len() == 0 {
+	for !cl.AtLimit() && cl.retryFor(st.peer) == nil {
 		t := cl.pick(&st.local)
 		if t == nil || !isPooled(t) || cl.owner.Lost(t) {
 			return

@@ -116,7 +116,6 @@ func (to *target) call(m *msg.Call) {
 	next := cl.Next()
 	m.Class, m.Depth, m.Reads, m.Runs = cl.id, next.Depth, next.Reads, m.Overdue && cl.Runs()
 	m.Unawaited = next.Unawaited
-	m.Quiet = m.Quiet && !to.owesAnswer() // This call replaces the one that asked.
 	m.ChildrenRun = pl.ChildrenRun != nil && pl.ChildrenRun(cl.job, next.Depth)
 	cl.calling, cl.allStandUntil = true, time.Time{}
 	m.Excluded = cl.excludedPeers()
@@ -191,11 +190,7 @@ func (cl *Class) Bid(id string, m *msg.Bid) {
 	if to == nil || m.Slots < 0 || m.Slots > msg.MaxWant {
 		return
 	}
-	to.bid, to.bidAt, from.stored = *m, pl.step.Now, m.Stored
-	if !to.askedAt.IsZero() {
-		to.askedAt = time.Time{}
-		pl.wake(0)
-	}
+	to.bid, from.stored = *m, m.Stored
 	to.offered += m.Slots
 	to.wanting -= m.Slots
 	if to.wanting <= 0 {

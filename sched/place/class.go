@@ -106,7 +106,8 @@ type Class struct {
 
 	// Each ready task is in one of three queues. queue has the independent calls, which start in order.
 	// pooled lists those whose order and place the pool decides, and retries those that have failed.
-	queue, pooled, retries ready.Queue
+	queue, pooled ready.Queue
+	retries       retryQueue
 
 	// exempt has those of them that may go to a peer that drains, and some that have left the queues.
 	exempt []*ready.Ticket
@@ -367,7 +368,7 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 		return
 	}
 	if mayBePeersFault(r) {
-		cl.noteFailure(t, p, r.Run)
+		cl.noteFailure(t, p)
 	}
 	if r.Failure != nil && r.Failure.Code == raygo.CodeOutOfMemory {
 		cl.separate() // Executors will run fewer of it at once.

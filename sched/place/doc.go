@@ -15,7 +15,7 @@
 //	drain, distrust, rumour      it takes no tasks at all                     drain.go, placer.go
 //	transient                    it may vanish, and another peer would do     transient.go
 //	refusal                      it could not set a task up, or is sick       refusal.go, health.go
-//	repeated failures            calls fail there, and run elsewhere          retry.go
+//	repeated failures            it gets no last attempts                     retry.go
 //	limit                        the function runs as many calls as it may    limit.go
 //
 // # Cost terms
@@ -59,7 +59,7 @@
 //   - A task waits for its site, or for a prefetch (steal.go, prefetch.go).
 //   - A source waits for its readers to catch up (pause.go).
 //   - A task waits for a near peer (far.go), or under SPREAD for an emptier one (spread.go).
-//   - A retry waits for a peer at which it has not failed (retry.go).
+//   - A retry waits for a peer at which it has failed less often (retry.go).
 //
 // # Getting slots
 //

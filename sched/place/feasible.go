@@ -129,7 +129,7 @@ func (cl *Class) excludedPeers() int {
 	}
 	// A sick peer is probably of no more use to the functions that have not found that out yet.
 	for p, r := range cl.refusals {
-		if record := cl.timing.records[p]; r.avoided && record != nil && record.run.isSick {
+		if r.avoided && cl.timing.records[p].health() == sick {
 			excluded--
 		}
 	}

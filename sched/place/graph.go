@@ -53,12 +53,6 @@ type plan struct {
 	functions map[string]*function
 	limits    map[string]*callLimit
 
-	// running counts the tasks that executors have, without actors and the program itself. hosted includes those.
-	running, hosted countByPeer
-
-	// returnedAt is when a last attempt last went back to a peer, after a wait for an untried one.
-	returnedAt time.Time
-
 	// These are moving averages over all functions, and the guess for one that has not run yet.
 	typicalRun  time.Duration
 	typicalSize uint64
@@ -75,7 +69,6 @@ func (cl *Class) joinPlan() {
 	if pn == nil {
 		pn = &plan{
 			pl: cl.pl, owner: cl.owner, pools: map[poolKey]*pool{}, functions: map[string]*function{},
-			running: countByPeer{}, hosted: countByPeer{},
 		}
 		pn.limits = map[string]*callLimit{}
 		cl.pl.plans[cl.job] = pn
@@ -83,7 +76,7 @@ func (cl *Class) joinPlan() {
 	name := msg.Family(cl.function, &cl.opts)
 	if pn.functions[name] == nil {
 		pn.functions[name] = &function{
-			running: countByPeer{}, logRuns: map[*peer]float64{}, records: map[*peer]*record{},
+			running: countByPeer{}, logRuns: map[*peer]float64{}, records: map[*peer]record{},
 		}
 	}
 	cl.plan, cl.timing = pn, pn.functions[name]

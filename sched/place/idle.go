@@ -32,8 +32,8 @@ type idleness struct {
 	searchAt time.Time
 }
 
-func (cl *Class) queues() [3]*ready.Queue {
-	return [...]*ready.Queue{&cl.retries, &cl.pooled, &cl.queue}
+func (cl *Class) queues() [4]*ready.Queue {
+	return [...]*ready.Queue{&cl.retries.last, &cl.retries.earlier, &cl.pooled, &cl.queue}
 }
 
 // age is how long a task has been ready.
@@ -48,7 +48,7 @@ func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo b
 	if isPooled(t) && !nodeOf(t).reads && cl.wouldSpill(p) {
 		wait = max(wait, crowdedMost)
 	}
-	return wait, !cl.failuresBar(t, p)
+	return wait, !cl.withholdsLastAttempt(t, p)
 }
 
 // tripTime is the time to bring a task's inputs to a peer, and its result back if the peer is far. Transfers share

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/raygo/raygo/sched/internal/ready"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // callLimit counts the running calls of a function that has Options.MaxConcurrent, over all its classes.
@@ -74,10 +73,6 @@ func (cl *Class) setRunning(t *ready.Ticket, peer string) {
 
 func (cl *Class) countRunning(peer string, change int) {
 	cl.timing.running.add(peer, change)
-	cl.plan.hosted.add(peer, change)
-	if cl.opts.Actor == nil && !msg.IsScript(&cl.opts) {
-		cl.plan.running.add(peer, change)
-	}
 	if cl.limit != nil {
 		cl.limit.running += change
 	}

@@ -18,8 +18,6 @@ type Placer struct {
 	Awaited func(peer string) bool
 	// ChildrenRun answers for [msg.Call.ChildrenRun]. It may be nil.
 	ChildrenRun func(job raygo.JobID, depth int32) bool
-	// HasPrivateTasks reports whether a peer runs tasks of a job that were not placed here. It may be nil.
-	HasPrivateTasks func(job raygo.JobID, peer string) bool
 
 	cfg     msg.Config
 	step    *msg.Step

@@ -232,7 +232,7 @@ func (cl *Class) enqueue(t *ready.Ticket, front bool) {
 // dequeue undoes enqueue.
 func (cl *Class) dequeue(t *ready.Ticket) {
 	if t.Failures != nil {
-		cl.retries.Remove(t)
+		cl.retryQueueOf(t).Remove(t)
 		return
 	}
 	if !isPooled(t) {

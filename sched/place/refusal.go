@@ -1,6 +1,7 @@
 package place
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,10 +35,6 @@ type refusal struct {
 	pause  time.Duration
 	paused bool
 
-	// begun are the tasks that failed there after they had begun. Each used up a retry, so the pause
-	// does not run out before their next attempts have ended: one that was sent ahead may come back.
-	begun []*ready.Ticket
-
 	// avoided is true while paused, unless that would leave the class no peer at all.
 	avoided bool
 }
@@ -48,8 +45,11 @@ type Refusal struct {
 	Reason string
 
 	// NoWorker says that no task of the class can run there. Otherwise a worker missed something, which
-	// other tasks of the class may not need; Begun says that the task had run until then.
-	NoWorker, Begun bool
+	// other tasks of the class may not need.
+	NoWorker bool
+
+	// firstPause takes the place of pauseFirst, unless it is 0.
+	firstPause time.Duration
 }
 
 // Refuse keeps tasks of the class away from a peer for a while. It reports whether any peer that could
@@ -71,11 +71,8 @@ func (cl *Class) Refuse(t *ready.Ticket, why Refusal) (elsewhere bool) {
 	r.reason, r.noWorker = why.Reason, why.NoWorker
 	r.at = cl.pl.step.Now
 	if !r.paused { // else it is one of several tasks that the peer was given together
-		r.paused, r.pause, r.begun = true, backoff.Next(r.pause, pauseFirst, pauseMost), nil
+		r.paused, r.pause = true, backoff.Next(r.pause, cmp.Or(why.firstPause, pauseFirst), pauseMost)
 		cl.endPauseLater(p, r)
-	}
-	if why.Begun && len(r.begun) < msg.MaxWant {
-		r.begun = append(r.begun, t)
 	}
 	if to := cl.targets[p]; to != nil && to.offered+to.wanting > 0 {
 		to.giveBack()
@@ -101,15 +98,10 @@ func (pl *Placer) peerOrSelf(id string) *peer {
 	return pl.peers[id]
 }
 
-// endPauseLater sets the timer that ends a peer's pause. It is set again while a task in r.begun waits
-// or runs.
+// endPauseLater sets the timer that ends a peer's pause.
 func (cl *Class) endPauseLater(p *peer, r *refusal) {
 	stands := func() bool { return !cl.closed && cl.refusals[p] == r }
-	cl.pl.step.AfterIf(max(r.pause, pauseFirst), stands, func() {
-		if slices.ContainsFunc(r.begun, func(t *ready.Ticket) bool { return t.Since != 0 }) {
-			cl.endPauseLater(p, r)
-			return
-		}
+	cl.pl.step.AfterIf(r.pause, stands, func() {
 		r.paused = false
 		cl.chooseAvoided()
 	})

@@ -61,14 +61,6 @@ func TestThePauseOfARefuserDoublesUntilItSucceeds(t *testing.T) {
 	r.avoided(pauseFirst, "")
 }
 
-func TestARefuserIsAvoidedUntilTheRetryThatItCostHasEnded(t *testing.T) {
-	r := waiting(t)
-	r.refuse(Refusal{Reason: "no module", Begun: true}, "a")
-	r.avoided(pauseFirst, "a")
-	r.tasks[0].Since = 0
-	r.avoided(pauseFirst, "")
-}
-
 func TestARefusersOffersAreGivenBack(t *testing.T) {
 	r := waiting(t)
 	r.expect("-", "Call:a Call:b")

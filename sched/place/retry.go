@@ -1,73 +1,62 @@
 package place
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A retry prefers a peer at which it has not failed. If none of those offers room, it returns to one at which it has.
+// A broken machine fails tasks at once, so it always has room, and would use up the retries of a whole batch.
+// Three rules prevent that. For a task, a peer is less tried than another if the task has failed there less often.
 //
-// A broken machine fails at once, so it always has room, and would use up the retries of a whole batch. Two rules
-// prevent that, but only while the job is making progress at a peer with far fewer failures in a row:
-//
-//   - A last attempt does not go to a peer that has a run of failures.
-//   - Earlier retries return to a suspect peer (health.go) one at a time, as probes.
+//  1. A retry prefers the least tried peers, unless its inputs would take long to move. It goes to another once
+//     those have had time to bid. That time doubles with each failure at the other peer, so that a task with
+//     many retries does not spin at a broken one.
+//  2. A last attempt waits up to lastAttemptWait for a less tried peer, whatever fills that peer.
+//  3. A peer gets no last attempts of a function while a healthier peer runs that function (health.go).
 const (
-	// The pause between probes doubles from probeFirst to probeMost, which is within the bound of law 4.
-	probeFirst, probeMost = time.Second, 3 * time.Second
-	// hostedWait is how long a retry waits for a peer at which its job has any process. A last attempt may add as much.
-	hostedWait = 2 * time.Second
-	// unansweredMost is how long a last attempt waits for a peer's answer. It is twice the longest time after which a
-	// silent one counts as unreachable.
-	unansweredMost = 30 * time.Second
+	returnDelayMost = time.Second
+	lastAttemptWait = 30 * time.Second
 
-	// These bound a task's wait over all its attempts, because the running tasks may be waiting for it. The first
-	// applies if another peer runs its function, and the second if another peer runs other tasks of its job.
-	// At a suspect peer, both grow by a third for each retry that a function has beyond usualRetries.
-	functionWaitMost = time.Hour
-	jobWaitMost      = 30 * time.Second
-	usualRetries     = 6
-
-	// recently is for how long a success, or a wait in vain, predicts the next.
-	recently = 30 * time.Second
-
-	// maxFailedAt bounds the peers that a task remembers, and searchRetries the tasks that a turn looks at.
-	maxFailedAt   = 16
+	// maxFailedAt bounds the peers that a task remembers. At further ones it counts no failures.
+	maxFailedAt = 16
+	// searchRetries bounds the tasks of a queue that one turn looks at.
 	searchRetries = 16
 )
 
-// noteRetry is called when a peer gets a task that has failed before.
-func (cl *Class) noteRetry(t *ready.Ticket, p *peer) {
-	r, now := cl.timing.records[p], cl.pl.step.Now
-	if r == nil || !hasFailedAt(t, p) {
-		return
+// retryQueue holds the ready tasks that have failed before. Last attempts may wait long, so they have their own
+// queue, where they do not hide the earlier retries from a bounded search.
+type retryQueue struct{ last, earlier ready.Queue }
+
+func (q *retryQueue) Len() int { return q.last.Len() + q.earlier.Len() }
+
+// Head returns one of the deepest tasks, or nil.
+func (q *retryQueue) Head() *ready.Ticket {
+	last, earlier := q.last.Head(), q.earlier.Head()
+	if last != nil && earlier != nil && standsBefore(earlier, last) {
+		return earlier
 	}
-	if r.isSuspect() {
-		r.run.probePause = backoff.Next(r.run.probePause, probeFirst, probeMost)
-		r.run.probedAt = now
-		cl.pl.wake(r.run.probePause)
-	}
-	if !cl.isLastTry(t) || !cl.hasUntriedPeer(t) {
-		return
-	}
-	// A last attempt that returns after its wait has waited in vain. The next ones skip that wait, or a program that
-	// makes a few calls at a time would pay it for each.
-	if cl.age(t) >= idleMost {
-		cl.plan.returnedAt = now
-	}
-	if cl.retryWait(t) >= jobWaitMost {
-		r.returnedAt = now
-	}
+	return cmp.Or(last, earlier)
 }
 
-// retryWait is for how long a task has been ready since its first failure, without running.
-func (cl *Class) retryWait(t *ready.Ticket) time.Duration { return t.Failures.Waited + cl.age(t) }
+// retryQueueOf returns the queue for a task that has failed. Its count of failures must not change while it is queued.
+func (cl *Class) retryQueueOf(t *ready.Ticket) *ready.Queue {
+	if cl.isLastAttempt(t) {
+		return &cl.retries.last
+	}
+	return &cl.retries.earlier
+}
 
-func (cl *Class) isRecent(t time.Time) bool { return cl.pl.step.Now.Sub(t) < recently }
+// isLastAttempt reports whether a task has failed before, and has no retry left after its next attempt.
+func (cl *Class) isLastAttempt(t *ready.Ticket) bool {
+	return t.Failures != nil && cl.opts.MaxRetries >= 0 && t.Failures.Count >= cl.opts.MaxRetries
+}
+
+func hasFailedAt(t *ready.Ticket, p *peer) bool { return t.Failures != nil && t.Failures.At[p.id] > 0 }
 
 // rememberFailure notes on a task where an attempt has failed, or was killed for memory. The task then goes before
 // those that have not begun. It reports false for a task that is placed as if it were new.
@@ -76,69 +65,33 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 		return false
 	}
 	if t.Failures == nil {
-		t.Failures = &ready.Failures{FirstAt: cl.pl.step.Now}
+		t.Failures = &ready.Failures{At: map[string]int{}}
 	}
-	switch {
-	case hasFailedAt(t, p):
-	case len(t.Failures.Peers) == maxFailedAt:
+	if hasFailedAt(t, p) || len(t.Failures.At) < maxFailedAt {
+		t.Failures.At[p.id]++
+	} else {
 		cl.pl.step.Reached[msg.BoundRetryPeers]++
-	default:
-		t.Failures.Peers = append(t.Failures.Peers, p.id)
 	}
 	return true
 }
 
-// enqueueRetry queues a task that has failed, and gives the other peers the time to bid for it.
+// enqueueRetry queues a task that has failed, and gives the other peers time to bid for it.
 func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	pl := cl.pl
-	cl.retries.Push(t, false)
-	bidTime := min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
-	var wait time.Duration
-	if cl.hasUntriedPeer(t) {
-		wait = bidTime
-		pl.wake(wait)
-		if cl.isLastTry(t) {
-			cl.askUntriedPeers(t)
+	cl.retryQueueOf(t).Push(t, false)
+	t.Failures.QueuedAt = pl.step.Now
+	t.Failures.BidTime = min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
+	if cl.Shared() {
+		for _, failures := range slices.Compact(slices.Sorted(maps.Values(t.Failures.At))) {
+			pl.wake(returnDelay(t, failures))
 		}
 	}
-	t.Failures.ReturnsAt = pl.step.Now.Add(wait)
-	if len(t.Failures.Peers) > 1 {
-		wait += bidTime
-		pl.wake(wait)
-	}
-	t.Failures.ReturnsAnywhereAt = pl.step.Now.Add(wait)
 }
 
-// askUntriedPeers has the peers at which a task has not failed answer, even if they have no room. Its failures may come
-// from an outage, which takes seconds to notice.
-func (cl *Class) askUntriedPeers(t *ready.Ticket) {
-	peers := cl.feasible()
-	for _, p := range peers[:min(len(peers), askAtMost)] {
-		to := cl.targetAt(p)
-		if hasFailedAt(t, p) || to.owesAnswer() || to.bidAt.After(t.Failures.FirstAt) {
-			continue
-		}
-		to.askedAt = cl.pl.step.Now
-		to.call(&msg.Call{Want: min(cl.Len(), msg.MaxWant), Overdue: to.claimed && to.callStands()})
-	}
-}
-
-// owesAnswer reports whether the peer has not answered askUntriedPeers, and may still do so.
-func (to *target) owesAnswer() bool { return to.class.pl.step.Now.Sub(to.askedAt) < unansweredMost }
-
-func hasFailedAt(t *ready.Ticket, p *peer) bool {
-	return t.Failures != nil && slices.Contains(t.Failures.Peers, p.id)
-}
-
-// isLastTry reports whether a task that has failed may have no retry left after the next.
-func (cl *Class) isLastTry(t *ready.Ticket) bool {
-	return cl.opts.MaxRetries >= 0 && t.Failures.Count >= cl.opts.MaxRetries
-}
-
-// hasRetriesToSpare reports whether a task has used only a few of many retries. Its author expects failures in a row.
-func (cl *Class) hasRetriesToSpare(t *ready.Ticket) bool {
-	const spareShare, spareMost = 4, 16
-	return t.Failures.Count < min(cl.opts.MaxRetries/spareShare, spareMost)
+// returnDelay is how long a retry waits by rule 1 for a peer at which it has failed so many times.
+func returnDelay(t *ready.Ticket, failures int) time.Duration {
+	const doublingsMost = 16
+	return min(t.Failures.BidTime<<min(failures-1, doublingsMost), returnDelayMost)
 }
 
 // hasPeer reports whether some such peer could run the class, and has not refused it.
@@ -147,143 +100,56 @@ func (cl *Class) hasPeer(such func(*peer) bool) bool {
 	return cl.atHome() && serves(&cl.pl.self) || slices.ContainsFunc(cl.feasible(), serves)
 }
 
-func (cl *Class) hasUntriedPeer(t *ready.Ticket) bool {
-	return cl.hasPeer(func(p *peer) bool { return !hasFailedAt(t, p) })
+// awaitsBidsOfLessTried reports whether rule 1 keeps a retry from p for now.
+func (cl *Class) awaitsBidsOfLessTried(t *ready.Ticket, p *peer) bool {
+	at := t.Failures.At
+	return hasFailedAt(t, p) && cl.pl.step.Now.Sub(t.Failures.QueuedAt) < returnDelay(t, at[p.id]) &&
+		cl.hasPeer(func(q *peer) bool { return at[q.id] < at[p.id] })
 }
 
-// awaitsUntriedPeer reports whether a peer at which a task has not failed is unreachable, and not yet declared dead.
-// One that has not answered askUntriedPeers counts too. So does one that has just returned and has not bid yet,
-// since it must rejoin the job first.
-func (cl *Class) awaitsUntriedPeer(t *ready.Ticket) bool {
-	isAwaited := func(id string) bool { return cl.pl.awaits(id) && !slices.Contains(t.Failures.Peers, id) }
-	isRejoining := func(p *peer) bool {
-		to := cl.targets[p]
-		hasBid := to != nil && to.bidAt.After(p.backAt)
-		return cl.isRecent(p.backAt) && !hasBid && !hasFailedAt(t, p)
-	}
-	mayBeSilent := func(p *peer) bool {
-		to := cl.targets[p]
-		return to != nil && to.owesAnswer() && !to.bidAt.After(t.Failures.FirstAt) && !hasFailedAt(t, p)
-	}
-	return slices.ContainsFunc(cl.silent, isAwaited) || cl.hasPeer(isRejoining) || cl.hasPeer(mayBeSilent)
-}
-
-// looksBroken reports whether the failures at a peer are a reason for a retry to wait for another.
-func (cl *Class) looksBroken(t *ready.Ticket, p *peer) bool {
-	r := cl.timing.recordOf(p)
-	if cl.isLastTry(t) {
-		return r.run.length >= shortestRun
-	}
-	// Each task may try each peer once, since its input may work only there.
-	isPaced := hasFailedAt(t, p) && r.isSuspect() && !cl.hasRetriesToSpare(t)
-	return isPaced && cl.pl.step.Now.Sub(r.run.probedAt) < r.run.probePause
-}
-
-// awaitsBetterPeer reports whether p looks broken, and a retry can expect a slot at a better peer. A peer that
-// actors or other jobs fill may never have one. While calls succeed elsewhere, the retries are first in line there.
-func (cl *Class) awaitsBetterPeer(t *ready.Ticket, p *peer) bool {
-	if !cl.looksBroken(t, p) {
-		return false
-	}
-	failing, now := cl.timing.records[p], cl.pl.step.Now
-	waited := cl.retryWait(t)
-	return cl.hasPeer(func(q *peer) bool {
-		r := cl.timing.recordOf(q)
-		switch {
-		case !r.isBetterThan(failing):
-			return false
-		case cl.isRecent(r.succeededAt), cl.mayRunJob(q, waited):
-			return true
-		case cl.isCalledAt(q):
-			return cl.mayWait(failing, min(waited, now.Sub(r.succeededAt)), max(functionWaitMost, 2*cl.mean))
-		}
-		return cl.runsJob(q) && cl.mayWait(failing, waited, jobWaitMost) && !cl.isRecent(failing.returnedAt)
-	})
-}
-
-// runsJob reports whether a peer runs tasks of the class's job.
-func (cl *Class) runsJob(p *peer) bool {
-	return cl.plan.running[p.id] > 0 || cl.pl.HasPrivateTasks != nil && cl.pl.HasPrivateTasks(cl.job, p.id)
-}
-
-// mayRunJob reports whether a peer has a process of the job, and a task's wait for it has only begun. That process may
-// have called private tasks, of which the owner learns a second later.
-func (cl *Class) mayRunJob(p *peer, waited time.Duration) bool {
-	return cl.plan.hosted[p.id] > 0 && waited < hostedWait
-}
-
-// isCalledAt reports whether a peer runs the function, or may be between a failed call and the next.
-func (cl *Class) isCalledAt(p *peer) bool {
-	r := cl.timing.records[p]
-	return cl.timing.running[p.id] > 0 || r != nil && cl.pl.step.Now.Sub(r.failedAt) < answerMost
-}
-
-// expectsUntriedPeer reports whether a peer at which a task has not failed may soon have room for it.
-func (cl *Class) expectsUntriedPeer(t *ready.Ticket) bool {
-	return !cl.isRecent(cl.plan.returnedAt) || cl.hasPeer(func(p *peer) bool {
-		mayHaveRoom := cl.isCalledAt(p) || cl.mayRunJob(p, cl.age(t))
-		return mayHaveRoom && !hasFailedAt(t, p) && !cl.timing.recordOf(p).run.isHopeless()
-	})
-}
-
-// mayWait reports whether a wait is within a bound. That grows with the class's retries if the failing peer is suspect.
-func (cl *Class) mayWait(failing *record, waited, most time.Duration) bool {
-	const parts = 3
-	if !failing.isSuspect() {
-		return waited < most
-	}
-	further := max(cl.opts.MaxRetries-usualRetries, 0)
-	return cl.opts.MaxRetries < 0 || waited/time.Duration(parts+further) < most/parts
-}
-
-// failuresBar reports whether failures at a peer keep a task away from it, even if the peer is idle.
-func (cl *Class) failuresBar(t *ready.Ticket, p *peer) bool {
-	if t.Failures == nil || cl.timing.failuresAt(p) == 0 {
-		return false
-	}
-	// A short outage must not fail the task. The grace period bounds that wait.
-	return cl.isLastTry(t) && cl.awaitsUntriedPeer(t) || cl.awaitsBetterPeer(t, p)
-}
-
-// staysWithInputs reports whether moving a retry's inputs to p would take long, while nothing but its own failure
-// speaks against a peer that has fetched them.
+// staysWithInputs reports whether a retry would take long to bring its inputs to p, while a healthy peer has them.
 func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
-	if !t.Reads || cl.isLastTry(t) || hasFailedAt(t, p) || cl.pl.transferTime(cl.inputs(t), p) <= idleMost {
+	if !t.Reads || t.Failures.Count == 0 || cl.isLastAttempt(t) || hasFailedAt(t, p) {
 		return false
 	}
-	return cl.hasPeer(func(q *peer) bool {
-		r := cl.timing.records[q]
-		return hasFailedAt(t, q) && t.Failures.Count > 0 && r != nil && !r.isSuspect()
-	})
+	return cl.pl.transferTime(cl.inputs(t), p) > idleMost &&
+		cl.hasPeer(func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.records[q].health() == healthy })
 }
 
-// mayReturnTo reports whether the better choices have had their time, so that a task may return to a peer at which it
-// has failed. The untried peers come first, and then the tried ones with far fewer failures in a row.
-func (cl *Class) mayReturnTo(t *ready.Ticket, p *peer) bool {
-	now := cl.pl.step.Now
-	awaitsUntried := now.Before(t.Failures.ReturnsAt) || cl.isLastTry(t) && cl.expectsUntriedPeer(t)
-	if awaitsUntried && cl.hasUntriedPeer(t) {
-		return false
-	}
-	here := cl.timing.recordOf(p)
-	isBetter := func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.recordOf(q).isBetterThan(here) }
-	return !now.Before(t.Failures.ReturnsAnywhereAt) || !cl.hasPeer(isBetter)
+// awaitsLessTried reports whether rule 2 keeps a last attempt from p. A short outage must not fail the task, so the
+// wait for an unreachable peer lasts until that is declared dead, and begins anew when it returns.
+func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
+	at := t.Failures.At
+	mayReturn := func(id string) bool { return at[id] < at[p.id] && cl.pl.awaits(id) }
+	return hasFailedAt(t, p) && (slices.ContainsFunc(cl.silent, mayReturn) || cl.hasPeer(func(q *peer) bool {
+		wait := lastAttemptWait
+		if hasFailedAt(t, q) { // q may itself have been waiting for an untried peer, and needs time to bid after that.
+			wait += idleMost
+		}
+		return at[q.id] < at[p.id] && min(cl.age(t), cl.pl.step.Now.Sub(q.backAt)) < wait
+	}))
 }
 
-// mayRetryAt reports whether a retry should go to a peer now. If not, it may still go once the peer has stood idle.
+// withholdsLastAttempt reports whether rule 2 or 3 keeps a task from a peer, even if that peer is idle.
+func (cl *Class) withholdsLastAttempt(t *ready.Ticket, p *peer) bool {
+	return cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(p))
+}
+
+// mayRetryAt reports whether the three rules let a retry go to a peer now.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	isChoice := !hasFailedAt(t, p) || cl.mayReturnTo(t, p)
-	return isChoice && !cl.staysWithInputs(t, p) && !cl.failuresBar(t, p)
+	return !cl.awaitsBidsOfLessTried(t, p) && !cl.staysWithInputs(t, p) && !cl.withholdsLastAttempt(t, p)
 }
 
 // retryFor is the first waiting retry that may go to a peer, or nil.
 func (cl *Class) retryFor(p *peer) *ready.Ticket {
-	t := cl.retries.Head()
-	for i := 0; t != nil && i < searchRetries; i++ {
-		if cl.mayRetryAt(t, p) {
-			return t
+	for _, q := range [...]*ready.Queue{&cl.retries.last, &cl.retries.earlier} {
+		t := q.Head()
+		for i := 0; t != nil && i < searchRetries; i++ {
+			if cl.mayRetryAt(t, p) {
+				return t
+			}
+			t = t.Behind()
 		}
-		t = t.Behind()
 	}
 	return nil
 }

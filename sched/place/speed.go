@@ -31,7 +31,7 @@ type function struct {
 	running countByPeer
 
 	// records is empty until an attempt has failed.
-	records map[*peer]*record
+	records map[*peer]record
 
 	// mean and size are moving averages of the run time and of the stored bytes of a result.
 	mean time.Duration

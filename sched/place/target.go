@@ -26,12 +26,8 @@ type target struct {
 	brief   bool
 	claimed bool
 
-	// bid is the peer's last bid, and bidAt its time.
-	bid   msg.Bid
-	bidAt time.Time
-
-	// askedAt is when a last attempt has asked the peer for a sign of life. Class.Bid resets it.
-	askedAt time.Time
+	// bid is the peer's last bid.
+	bid msg.Bid
 
 	// offered counts the slots that bids have promised, and that no task was sent for.
 	offered int

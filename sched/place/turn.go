@@ -133,9 +133,6 @@ func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 	cl.endWait()
 	cl.count(p.id, 1)
 	cl.setRunning(t, p.id)
-	if t.Failures != nil {
-		cl.noteRetry(t, p)
-	}
 	to.bid.FreeGPUs -= cl.opts.GPU
 	if t.Reads && len(cl.pl.peers) > 0 {
 		hasWorker := to.bid.Warm > 0 || to.sent > uint64(to.inflight)

@@ -40,18 +40,16 @@ func (r *NodeRow) Condition() string {
 const maxRefusal = 1 << 10
 
 // RefusalOf reads what a worker may add to an encoded failure, under keys that raygo.Failure leaves
-// free: that the task lacked something which other machines may have, such as a module. The result's
-// code is CodeSetup if the function had not begun, and otherwise CodeApp. It is nil for other failures.
+// free: that the task lacked something which other machines may have, such as a module. It is nil for
+// other failures, and for a task whose function has begun, which must not run again. Only the SDKs in stored jobs
+// of 0.7.0 and before report those.
 func RefusalOf(failure []byte) *raygo.Failure {
 	var extra struct {
 		Lacks string `cbor:"30,keyasint"`
 		Begun bool   `cbor:"31,keyasint"`
 	}
-	if Unmarshal(failure, &extra) != nil || extra.Lacks == "" || len(extra.Lacks) > maxRefusal {
+	if Unmarshal(failure, &extra) != nil || extra.Lacks == "" || len(extra.Lacks) > maxRefusal || extra.Begun {
 		return nil
-	}
-	if extra.Begun {
-		return &raygo.Failure{Code: raygo.CodeApp, Message: extra.Lacks}
 	}
 	return &raygo.Failure{Code: raygo.CodeSetup, Message: extra.Lacks}
 }

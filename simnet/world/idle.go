@@ -15,6 +15,8 @@ const (
 	idleCheckEvery = time.Second
 	// errorsRepeat is the number of failures in a row from which a peer looks broken.
 	errorsRepeat = 3
+	// lastAttemptWait is how long the manual lets a last attempt wait for a less tried peer.
+	lastAttemptWait = 30 * time.Second
 )
 
 // idleness is how long a peer has had room for a waiting class, and has started nothing.
@@ -26,7 +28,7 @@ type idleness struct {
 
 // watchIdleCPUs checks only the bound of law 4, from now on.
 func (l *laws) watchIdleCPUs() {
-	l.idleCPUs()
+	isWithheld := l.idleCPUs()
 	// Checks a second apart may each meet another task of a pipeline, which has only just become ready.
 	next := idleCheckEvery
 	for _, x := range l.idle {
@@ -34,16 +36,24 @@ func (l *laws) watchIdleCPUs() {
 			next = lawEvery
 		}
 	}
+	// A wait may have begun just after one check, and end just before another.
+	if isWithheld || l.wasWithheld {
+		l.withheld += next
+	}
+	l.wasWithheld = isWithheld
 	l.w.after(next, l.watchIdleCPUs)
 }
 
 // idleCPUs checks the bound of law 4. Unlike starving, it is not satisfied by tasks that start at other peers.
-func (l *laws) idleCPUs() {
+// It reports whether a peer is idle because a last attempt is withheld from it.
+func (l *laws) idleCPUs() (isWithheld bool) {
 	w, before, bound := l.w, l.idle, max(idleMost, l.w.cfg.StarveAfter)
 	l.idle = map[chance]idleness{}
 	l.chances(func(j *Job, class int, k chance) {
 		x, known := before[k]
-		if !known || x.starts != k.peer.starts || j.savesLastAttempt(class, k.peer) {
+		saves := j.savesLastAttempt(class, k.peer)
+		isWithheld = isWithheld || saves
+		if !known || x.starts != k.peer.starts || saves {
 			x = idleness{since: w.now, starts: k.peer.starts}
 		}
 		l.idle[k] = x
@@ -52,6 +62,7 @@ func (l *laws) idleCPUs() {
 				k.peer.Name, k.class, idle, l.demands())
 		}
 	})
+	return isWithheld
 }
 
 // factsAllow is for how long present facts allow a peer to leave the tasks of a class waiting: a crowded
@@ -79,15 +90,29 @@ func (j *Job) factsAllow(class int, p *Peer) time.Duration {
 	return roundTrips*rtt + time.Duration(float64(most)/rate*float64(time.Second))
 }
 
-// savesLastAttempt reports whether a task may keep its last attempt from a peer that looks broken, because the job
-// itself occupies a slot at another peer. Failures alone excuse no idle CPU.
+// savesLastAttempt reports whether a task may keep its last attempt from a peer: for lastAttemptWait, or while the
+// peer looks broken and another runs the class, or has done so within that time.
 func (j *Job) savesLastAttempt(class int, p *Peer) bool {
-	if p.failures[classKey{j.ID, class}] < errorsRepeat || !j.hasLastTries[class] {
-		return false
+	looksBroken := p.failures[classKey{j.ID, class}] >= errorsRepeat
+	for i, since := range j.lastAttempts {
+		if j.Program.Tasks[i].Class == class && !j.nodes[i].done &&
+			(j.w.now-since < lastAttemptWait || looksBroken && j.runsElsewhere(class, p)) {
+			return true
+		}
 	}
+	return false
+}
+
+func (j *Job) runsElsewhere(class int, p *Peer) bool {
 	for _, other := range j.w.peers {
+		if other == p {
+			continue
+		}
+		if at, ran := other.endedAt[classKey{j.ID, class}]; ran && j.w.now-at < lastAttemptWait {
+			return true
+		}
 		for _, k := range other.workers {
-			if other != p && k.job == j && len(k.queue) > 0 {
+			if k.job == j && slices.ContainsFunc(k.queue, func(r *run) bool { return r.task.Class == class }) {
 				return true
 			}
 		}
@@ -95,16 +120,18 @@ func (j *Job) savesLastAttempt(class int, p *Peer) bool {
 	return false
 }
 
-// countOutcome keeps Peer.failures and Job.hasLastTries up to date.
+// countOutcome keeps Peer.failures, Peer.endedAt and Job.lastAttempts up to date.
 func (r *run) countOutcome(status raygo.Status) {
-	key := classKey{r.k.job.ID, r.task.Class}
+	j := r.k.job
+	key := classKey{j.ID, r.task.Class}
+	r.k.p.endedAt[key] = j.w.now
 	switch status {
 	case raygo.StatusOK:
 		delete(r.k.p.failures, key)
 	case raygo.StatusRetry:
 		r.k.p.failures[key]++
-		if j := r.k.job; int(r.x.Attempt)+1 >= j.Program.Classes[r.task.Class].Options.MaxRetries {
-			j.hasLastTries[r.task.Class] = true
+		if retries := j.Program.Classes[r.task.Class].Options.MaxRetries; retries >= 0 && int(r.x.Attempt)+1 >= retries {
+			j.lastAttempts[r.i] = j.w.now
 		}
 	}
 }

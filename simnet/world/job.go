@@ -68,8 +68,8 @@ type Job struct {
 	// meetings has those to which a task has come.
 	meetings map[*Meeting]*attendance
 
-	// hasLastTries marks the classes of which some call has come to its last attempt.
-	hasLastTries map[int]bool
+	// lastAttempts has the tasks whose last attempt has yet to begin, with the time of their latest error.
+	lastAttempts map[int]time.Duration
 
 	// requests is the number of the latest cancel.
 	requests uint32
@@ -129,7 +129,7 @@ func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
 	j := &Job{
 		Program: g, w: w, n: len(w.jobs), owner: w.peers[peer], nodes: make([]node, len(g.Tasks)),
 		users: make([]int, len(g.Tasks)), asked: map[uint32]int{}, meetings: map[*Meeting]*attendance{},
-		hasLastTries: map[int]bool{},
+		lastAttempts: map[int]time.Duration{},
 	}
 	j.ID = raygo.JobID{
 		'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8),

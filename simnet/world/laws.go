@@ -40,6 +40,10 @@ type laws struct {
 	// fits and idle track how long each waiting class has had room at a peer (law 4).
 	fits map[chance]*waiting
 	idle map[chance]idleness
+	// withheld is for how long watchIdleCPUs has seen a last attempt kept from an idle peer, and
+	// wasWithheld whether its latest check saw one.
+	withheld    time.Duration
+	wasWithheld bool
 
 	// known marks the tasks that were settled from a memoized result, and so must never begin.
 	known map[raygo.TaskID]bool
@@ -158,6 +162,7 @@ func (l *laws) resolved(p *Peer, e *msg.Notify) {
 
 // begins notes that a worker begins a task.
 func (l *laws) begins(r *run) {
+	delete(r.k.job.lastAttempts, r.i)
 	if l.waits != nil {
 		l.waits(r)
 	}

@@ -107,9 +107,10 @@ type Peer struct {
 	steps int
 
 	// starts counts the executions that have begun here, and failures those of each class that have
-	// failed since its last success (law 4).
+	// failed since its last success. endedAt is when the latest of each class has ended (law 4).
 	starts   int
 	failures map[classKey]int
+	endedAt  map[classKey]time.Duration
 
 	// storeUse is the share of the store that was in use when the core was last told.
 	storeUse float64
@@ -161,6 +162,7 @@ func newPeer(w *World, i int, m *Machine) *Peer {
 	return &Peer{
 		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{},
 		saved: map[raygo.ObjectID]*stored{}, sending: map[raygo.ObjectID]int{}, failures: map[classKey]int{},
+		endedAt: map[classKey]time.Duration{},
 	}
 }
 

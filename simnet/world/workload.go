@@ -104,6 +104,9 @@ type Outcome struct {
 	// Makespan is the time from the driver's start until it has all results.
 	Makespan time.Duration
 
+	// Withheld is the part of it in which the rules for retries kept a last attempt from an idle peer.
+	Withheld time.Duration
+
 	// Runs has the executions that began, in order.
 	Runs []Began
 
@@ -130,7 +133,7 @@ func (wl *Workload) Config() Config {
 }
 
 // Run runs the workload in a world with cfg, which is wl.Config() or a variant of it. It fails if the program
-// takes longer than limit, gets a wrong value, or leaves a CPU idle against law 4.
+// takes longer than limit and Outcome.Withheld, gets a wrong value, or leaves a CPU idle against law 4.
 func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
 	w := New(cfg)
 	w.laws.off = true
@@ -146,11 +149,15 @@ func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
 		}
 	}
 	w.laws.watchIdleCPUs()
-	err := w.Run(WorkloadBegins+limit, func() bool { return j.sent })
+	var err error
+	for err == nil && !j.sent && w.now < WorkloadBegins+limit+w.laws.withheld {
+		err = w.Run(WorkloadBegins+limit+w.laws.withheld, func() bool { return j.sent })
+	}
 	if err == nil && !j.sent {
 		err = fmt.Errorf("seed %d: after %s there is work left: %s", wl.Seed, limit, j.left())
 	}
 	out.Makespan, out.OwnerSteps = w.now-WorkloadBegins, j.owner.steps
+	out.Withheld = w.laws.withheld
 	out.FullSurveys = j.owner.core.Counts().Reached[msg.BoundGraphSurvey]
 	return out, err
 }

@@ -63,8 +63,9 @@ func compare(wl *Workload) *comparison {
 	return c
 }
 
-// factor is how many times as long raygo has taken, without the slack.
-func (c *comparison) factor() float64 { return float64(c.Makespan-slack) / float64(c.plain) }
+// factor is how many times as long raygo has taken, without the slack. A plain queue knows a sick peer from the
+// start, so the time in which last attempts waited by the manual's rules is left out too.
+func (c *comparison) factor() float64 { return float64(c.Makespan-c.Withheld-slack) / float64(c.plain) }
 
 // effort is the share of its allowed steps that the owner has taken.
 func (c *comparison) effort() float64 {
@@ -80,8 +81,9 @@ func (c *comparison) effort() float64 {
 }
 
 func (c *comparison) String() string {
-	return fmt.Sprintf("seed %d: %.1f s against %.1f s, %d tasks on %d peers, %d steps (%s)", c.Seed,
-		c.Makespan.Seconds(), c.plain.Seconds(), len(c.Program.Tasks), len(c.Peers), c.OwnerSteps, c.Traits)
+	return fmt.Sprintf("seed %d: %.1f s (%.1f withheld) against %.1f s, %d tasks on %d peers, %d steps (%s)", c.Seed,
+		c.Makespan.Seconds(), c.Withheld.Seconds(), c.plain.Seconds(),
+		len(c.Program.Tasks), len(c.Peers), c.OwnerSteps, c.Traits)
 }
 
 // story describes the workload, and lists where and when its tasks began.

@@ -126,12 +126,7 @@ func readAtFn(ctx context.Context, sick string) (bool, error) {
 	return true, nil
 }
 
-func readNowhereFn(context.Context) (bool, error) { return false, errors.New("bad input") }
-
-var (
-	readAt      = raygo.Func1(readAtFn, raygo.RetryExceptions(true))
-	readNowhere = raygo.Func0(readNowhereFn, raygo.RetryExceptions(true))
-)
+var readAt = raygo.Func1(readAtFn, raygo.RetryExceptions(true))
 
 func TestRetriesWaitForAHealthyPeerThatIsBrieflyUnreachable(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
@@ -151,10 +146,6 @@ func TestRetriesWaitForAHealthyPeerThatHasJustFallenSilent(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("second")
 		ctx, _ := s.mustSession("first")
-		// After a last attempt has returned, those of the next 30 s wait only for bids.
-		if _, err := raygo.Get(ctx, readNowhere.Remote(ctx)); err == nil {
-			t.Fatal("a bad input has succeeded")
-		}
 		s.Partition([]string{"second"})
 		ref := readAt.Remote(ctx, s.id("first"))
 		time.Sleep(40 * time.Second)

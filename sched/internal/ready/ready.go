@@ -48,17 +48,14 @@ type Ticket struct {
 
 // Failures is what placement remembers of a task's failed attempts.
 type Failures struct {
-	// Count is their number, without kills for memory, which have retries of their own. Peers lists those to avoid.
+	// Count is their number, without kills for memory, which have retries of their own.
 	Count int
-	Peers []string
+	// At counts them by peer, with those kills.
+	At map[string]int
 
-	// FirstAt is the time of the first failure, and Waited how long the retries that have failed since were ready.
-	FirstAt time.Time
-	Waited  time.Duration
-
-	// Until ReturnsAt the task waits for the bids of other peers, and until ReturnsAnywhereAt for those of the best
-	// among Peers.
-	ReturnsAt, ReturnsAnywhereAt time.Time
+	// QueuedAt is when the retry was queued, and BidTime how long peers needed to bid at that time.
+	QueuedAt time.Time
+	BidTime  time.Duration
 }
 
 // Queued reports whether the task waits in a queue.

@@ -59,8 +59,10 @@ def test_other_peers_run_what_one_cannot(no_session):
         module = Imports(owner.node_id)
         in_function = raygo.remote(max_retries=0, **at_owner)(lambda: module or peer()).remote()
         in_argument = raygo.remote(max_retries=0, **at_owner)(lambda _: peer()).remote(module)
-        in_body = raygo.remote(max_retries=1, **at_owner)(lambda: import_unless_at(ids[:1]) or peer()).remote()
-        assert raygo.get([in_function, in_argument, in_body], timeout=DEADLINE) == [healthy.node_id] * 3
+        assert raygo.get([in_function, in_argument], timeout=DEADLINE) == [healthy.node_id] * 2
+        in_body = raygo.remote(**at_owner)(lambda: import_unless_at(ids[:1]) or peer())
+        with pytest.raises(ModuleNotFoundError):  # The function has begun, so it must not run again.
+            raygo.get(in_body.remote(), timeout=DEADLINE)
         assert "No module named 'not_installed'" in faults()[owner.node_id][0]["reason"]
 
         with pytest.raises(ModuleNotFoundError):
