@@ -30,7 +30,7 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 	}{
 		{"after one failure", 1, 3, 0, 500 * time.Millisecond},
 		{"after two", 2, 3, 0, 500 * time.Millisecond},
-		{"after many", 7, 10, 0, 3 * time.Second},
+		{"after many", 7, 10, 0, 7 * time.Second},
 		{"as a last attempt", 1, 1, 29 * time.Second, 32 * time.Second},
 		{"as a last attempt after repeated failures", 3, 3, 29 * time.Second, 32 * time.Second},
 	} {
