@@ -74,7 +74,7 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 		def.Build = s.buildOfNewActors()
 	}
 	if co.memo != nil {
-		def.Memo = &ipc.MemoClass{Parts: memoParts(co.f, co.wire.Env)}
+		def.Memo = co.memoClass()
 	}
 	if !co.f.python && opts.Request == nil {
 		def.Code = append([]byte{byte(who)}, co.f.outline...)

@@ -88,7 +88,7 @@ var (
 		raygo.Timeout(time.Second), raygo.PendingTimeout(time.Second), raygo.Priority(1), raygo.NumReturns(2),
 		raygo.Backpressure(1, 1), raygo.EnableTaskEvents(false),
 		raygo.Name("n"), raygo.Env(map[string]string{}), raygo.MaxCalls(1), raygo.Memoize(),
-		raygo.MemoizeVersion("v1"),
+		raygo.MemoizeVersion("v1"), raygo.Inputs("data/"), raygo.AcrossBuilds(),
 	}
 	_ = []raygo.InitOption{
 		raygo.Address("unix:///x"), raygo.JobName("j"), raygo.LogToDriver(true), raygo.Binary("linux", "arm64", "/x"),

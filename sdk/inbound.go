@@ -33,9 +33,6 @@ func (in *inbound) reset() {
 func argument[T any](in *inbound, i int) (T, error) {
 	var v T
 	err := in.into(i, unsafe.Pointer(&v))
-	if cached := in.r.cached; cached != nil && err == nil {
-		cached.files.AddArgument(v)
-	}
 	return v, err
 }
 

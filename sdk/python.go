@@ -93,7 +93,11 @@ func (co *callOptions) pythonEnv() map[string]string {
 		RawVars map[string]rawjson.String `json:"env_vars,omitempty"` // in place of Vars
 		ipc.PythonEnv
 	}{vars, ipc.PythonEnv{Install: co.packages}}))
-	return map[string]string{ipc.PythonVariable: string(env)}
+	variables := map[string]string{ipc.PythonVariable: string(env)}
+	if co.memo != nil {
+		variables[ipc.CachedVariable] = co.f.name
+	}
+	return variables
 }
 
 // forPython adapts f for calls from Python. Python does not know the result's type, so a slice of

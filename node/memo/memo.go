@@ -1,5 +1,5 @@
 // Package memo owns the results of pure functions, kept by what they were computed from. A Table has them in
-// memory, and a Disk has those of functions with a version.
+// memory for one job each, and a Disk has those of functions with a version.
 //
 // This package is a part of the peer, and not for programs to import.
 package memo
@@ -44,10 +44,10 @@ type question struct {
 	ended bool
 }
 
-// Key is the hash of a program, a function and its arguments' content.
+// Key is the hash of a function and its arguments' content.
 type Key [32]byte
 
-// scoped is a key that holds for one job, or for all if job is zero.
+// scoped is a key that holds for one job.
 type scoped struct {
 	Key
 	job raygo.JobID
@@ -64,30 +64,20 @@ func New() *Table {
 	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]question{}}
 }
 
-// Find returns the result kept under a key. A stored result counts only within its own job, and
-// while it exists. Without a result Find returns the zero Value and remembers the key for Keep.
+// Find returns the result that the task's job has kept under a key. A stored result counts only while it exists.
+// Without a result Find returns the zero Value and remembers the key for Keep.
 func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) msg.Value {
-	for _, job := range [...]raygo.JobID{task.Job(), {}} {
-		el := m.byKey[scoped{key, job}]
-		if el == nil {
-			continue
-		}
-		v := el.Value.(*entry).value
-		usable := v.Kind == msg.Inline
-		if v.Kind == msg.Stored && v.Store.Job() == task.Job() {
-			usable = exists(v.Store)
-		}
-		if usable {
+	if el := m.byKey[scoped{key, task.Job()}]; el != nil {
+		if v := el.Value.(*entry).value; v.Kind == msg.Inline || exists(v.Store) {
 			m.recent.MoveToFront(el)
 			return v
 		}
 	}
-	m.ask(task, scoped{Key: key})
+	m.ask(task, scoped{key, task.Job()})
 	return msg.Value{}
 }
 
-// Learn takes what another peer's table has for a task: its key, and its result unless v is zero. That
-// peer is believed for the task's job alone.
+// Learn takes what another peer's table has for a task: its key, and its result unless v is zero.
 func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
 	m.ask(task, scoped{key, task.Job()})
 	if v.Kind != msg.None {
@@ -177,11 +167,10 @@ func (m *Table) EndJob(job raygo.JobID) {
 
 // Call is everything that a result is computed from.
 type Call struct {
-	Identity string // that the job belongs to
-	Program  string // its CID
-	Class    *ipc.Class
-	Args     []ipc.Arg
-	Values   []msg.Resolved // of the refs among Args
+	Job    raygo.JobID // zero if any job may have the result
+	Class  *ipc.Class
+	Args   []ipc.Arg
+	Values []msg.Resolved // of the refs among Args
 }
 
 // Namer knows the CIDs of stored objects.
@@ -200,8 +189,7 @@ func (c *Call) Key(ctx context.Context, store Namer) (key Key, ok bool) {
 		_, _ = h.Write(size[:])
 		_, _ = h.Write(b)
 	}
-	text([]byte(c.Identity)) // identities do not share results
-	text([]byte(c.Program))
+	text(c.Job[:])
 	text([]byte(c.Class.Function))
 	text([]byte(c.Class.Signature))
 	text(c.Class.Code)

@@ -44,18 +44,17 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 
 // What a key follows from, and what it does not.
 func TestMemoKeys(t *testing.T) {
-	const j = "program"
-	job := raygo.NewJobID()
-	store, stored := memoStore(t, job, "large", "other", "large")
+	j := raygo.NewJobID()
+	store, stored := memoStore(t, j, "large", "other", "large")
 	small := msg.Resolved{
-		ID: raygo.NewTaskID(job, 1, 9).Object(0), Value: msg.Value{Kind: msg.Inline, Bytes: []byte("large")},
+		ID: raygo.NewTaskID(j, 1, 9).Object(0), Value: msg.Value{Kind: msg.Inline, Bytes: []byte("large")},
 	}
 	values := append(stored, small)
 	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{values[i].ID}} }
 	f := &ipc.Class{Function: "f", Signature: "s"}
-	key := func(program string, cl *ipc.Class, list ...ipc.Arg) Key {
+	key := func(job raygo.JobID, cl *ipc.Class, list ...ipc.Arg) Key {
 		t.Helper()
-		k, ok := (&Call{Program: program, Class: cl, Args: list, Values: values}).Key(t.Context(), store)
+		k, ok := (&Call{Job: job, Class: cl, Args: list, Values: values}).Key(t.Context(), store)
 		if !ok {
 			t.Fatal("there is no key")
 		}
@@ -80,9 +79,8 @@ func TestMemoKeys(t *testing.T) {
 			inlineArg("x")),
 		"another signature": key(j, &ipc.Class{Function: "f", Signature: "r"}, ref(0),
 			inlineArg("x")),
-		"another environment":                  key(j, env, ref(0), inlineArg("x")),
-		"another program":                      key("other", f, ref(0), inlineArg("x")),
-		"a program without a name, of its job": key(job.String(), f, ref(0), inlineArg("x")),
+		"another environment": key(j, env, ref(0), inlineArg("x")),
+		"another job":         key(raygo.NewJobID(), f, ref(0), inlineArg("x")),
 	} {
 		if other == base {
 			t.Errorf("%s makes the same key", name)
@@ -92,7 +90,7 @@ func TestMemoKeys(t *testing.T) {
 		"a stream":            {{Kind: ipc.ArgStream}},
 		"a ref without value": {{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{{1}}}},
 	} {
-		if _, ok := (&Call{Program: j, Class: f, Args: list, Values: values}).Key(t.Context(), store); ok {
+		if _, ok := (&Call{Job: j, Class: f, Args: list, Values: values}).Key(t.Context(), store); ok {
 			t.Errorf("%s has a key", name)
 		}
 	}
@@ -147,7 +145,7 @@ func TestWaitingCallsPushOutNoOther(t *testing.T) {
 	}
 }
 
-func TestWhatAnotherPeerSaysHoldsForOneJob(t *testing.T) {
+func TestAResultHoldsForOneJob(t *testing.T) {
 	m, job, key := New(), raygo.NewJobID(), Key{1}
 	value := msg.Value{Kind: msg.Inline, Bytes: []byte("x")}
 	running := raygo.NewTaskID(job, 1, 1)

@@ -2,30 +2,22 @@ package wire
 
 import raygo "github.com/raygo/raygo"
 
-// OpCache has a CacheAsk as its Body. It goes only to peers with msg.FeatureCache.
+// OpCache has a CacheAsk as its Body.
 const OpCache Op = 40
 
 // MaxCacheKeys bounds CacheAsk.Find.
 const MaxCacheKeys = 256
 
-// CacheAsk is about the results of memoized calls that a peer keeps on disk. One of Find, Load, Read and List is
-// set.
+// CacheAsk is about the results of memoized calls that a peer keeps on disk. One of Find, Load and List is set.
 type CacheAsk struct {
 	// User is whose results are meant, as in JobInfo.User. A client can name only its own.
 	User string `cbor:"1,keyasint,omitempty"`
 	// Find is answered by a CacheHits.
 	Find []CacheKey `cbor:"2,keyasint,omitempty"`
-	// Read is answered by the bytes of the block, without any encoding. One of the two peers is of 0.6.0.
-	Read *CacheBlock `cbor:"3,keyasint,omitempty"`
 	// List is answered by an ipc.CacheReport.
 	List *CacheList `cbor:"4,keyasint,omitempty"`
-
-	// The rest needs msg.FeatureCacheChecks.
-
 	// Load has an empty answer. Only the owner of the task's job may ask.
 	Load *CacheLoad `cbor:"5,keyasint,omitempty"`
-	// Paged says that the asker heeds CacheHits.Rest.
-	Paged bool `cbor:"6,keyasint,omitempty"`
 	// Describe asks for CacheHits.Function, about the first key of Find.
 	Describe bool `cbor:"7,keyasint,omitempty"`
 }
@@ -40,7 +32,7 @@ type CacheLoad struct {
 
 // CacheFunction describes a function as it was when a peer last cached a result of it.
 type CacheFunction struct {
-	// Parts is that of its ipc.MemoClass. It is empty if only programs of 0.6.0 have cached results.
+	// Parts is that of its ipc.MemoClass.
 	Parts map[string]string `cbor:"1,keyasint,omitempty"`
 }
 
@@ -65,20 +57,11 @@ type CacheHit struct {
 	Index  int          `cbor:"1,keyasint,omitempty"`
 	Format raygo.Format `cbor:"2,keyasint,omitempty"`
 	Size   uint64       `cbor:"3,keyasint,omitempty"`
-	// A result of up to msg.SmallLimit comes in Bytes, or up to raygo.InlineLimit if the question is Paged. Any other
-	// has a CID.
+	// A result of up to raygo.InlineLimit comes in Bytes. Any other has a CID.
 	Bytes []byte `cbor:"4,keyasint,omitempty"`
 	CID   string `cbor:"5,keyasint,omitempty"`
 	// Conditions are those of the result's ipc.MemoNote.
 	Conditions []byte `cbor:"6,keyasint,omitempty"`
-}
-
-// CacheBlock names one block of a result.
-type CacheBlock struct {
-	Key CacheKey `cbor:"1,keyasint"`
-	// CID is that of the CacheHit. Another result may have replaced that one meanwhile.
-	CID   string `cbor:"2,keyasint,omitempty"`
-	Index int    `cbor:"3,keyasint,omitempty"`
 }
 
 // CacheList asks for the results of some functions, or of all.

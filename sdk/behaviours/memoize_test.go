@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
@@ -32,5 +33,18 @@ func TestAMemoizedCallWithAnEqualMapRunsOnce(t *testing.T) {
 	}
 	if len(results) != 1 {
 		t.Errorf("it ran %d times", len(results))
+	}
+}
+
+func TestBadInputsFailTheCall(t *testing.T) {
+	ctx := peertest.Run(t, node.Config{CPUs: 1})
+	for want, options := range map[string][]raygo.Option{
+		"the option MemoizeVersion": {raygo.Inputs()},
+		"not a local path":          {raygo.MemoizeVersion("v1"), raygo.Inputs("s3://bucket/key")},
+	} {
+		_, err := raygo.Get(ctx, draw.Options(options...).Remote(ctx, nil))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
 	}
 }

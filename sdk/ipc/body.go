@@ -213,8 +213,8 @@ type Class struct {
 	// Build tells the builds of a Go program apart. It is set only for an actor that others may find.
 	Build string `cbor:"6,keyasint,omitempty"`
 
-	// Memo is set if the results are cached on disk.
-	Memo *MemoClass `cbor:"7,keyasint,omitempty"`
+	// Memo is set if the results are cached on disk. Stored jobs before 0.8.0 have another type under key 7.
+	Memo *MemoClass `cbor:"8,keyasint,omitempty"`
 }
 
 // Note is what a worker reports about a running task: a named span of time, its progress, or what

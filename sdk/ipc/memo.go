@@ -2,9 +2,9 @@ package ipc
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
+	"errors"
+	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -13,61 +13,70 @@ import (
 // FormatMemo is the Format that marks a call's last argument as a MemoCall. The function does not get that argument.
 const FormatMemo = 255
 
-// MaxMemoVersion bounds the bytes of a MemoCall's Version.
-const MaxMemoVersion = 256
+// CachedVariable is set for the Python workers of functions with a MemoClass, which note the files that they read.
+// Functions with different values share no worker.
+const CachedVariable = "RAYGO_CACHED"
 
-// maxMemoText bounds the bytes of a MemoCall's other texts.
-const maxMemoText = 4096
+// Bounds in bytes. A result with larger conditions is not cached.
+const (
+	MaxMemoVersion    = 256
+	MaxMemoInputs     = 1 << 20 // all names of one call together
+	MaxMemoConditions = 256 << 10
+	maxMemoText       = 4096
+)
 
-// MemoCall describes a memoized call that has a version, and whose result is therefore kept on disk.
-//
-//	job · version, function, source (each a uint32 and bytes) · digest (32) · whole uint8 · refs as a counted list
-//	since 0.7.0: checked digest (32) · count uint8 · count × offer (a uint32 and bytes)
-//
-// It is an argument and not an option, so that it stays with the call at peers before 0.6.0 and in their logs. Those
-// peers memoize the call by the bytes of all its arguments.
-type MemoCall struct {
-	// Job is not part of the key. It keeps those older peers from using the result in another job.
-	Job raygo.JobID
+// MaxMemoParts bounds MemoClass.Parts. An SDK joins the parts beyond it.
+const MaxMemoParts = 512
+
+// MemoClass describes a memoized function that has a version, and whose results are therefore kept on disk.
+type MemoClass struct {
 	// Version is the one that the user has chosen.
-	Version  string
-	Function string
+	Version string `cbor:"1,keyasint,omitempty"`
 	// Source is the file that defines the function. A relative path starts at the driver's working directory.
-	Source string
-	// Digest stands for all that the caller has compared: code, types, options and arguments.
+	Source string `cbor:"2,keyasint,omitempty"`
+	// Parts has a short digest of each named part of the key. It serves to say what has changed.
+	Parts map[string]string `cbor:"3,keyasint,omitempty"`
+	// Declared says that the user has declared the function's inputs. Without that, only one job reuses a result.
+	Declared bool `cbor:"4,keyasint,omitempty"`
+	// Python is for the function's Python workers. Peers pass it on unread.
+	Python []byte `cbor:"5,keyasint,omitempty"`
+}
+
+// Validate checks the lengths of the texts that a peer stores.
+func (m *MemoClass) Validate(function string) error {
+	if len(m.Version) > MaxMemoVersion || max(len(function), len(m.Source)) > maxMemoText {
+		return errors.New("its version, name or file is too long")
+	}
+	return nil
+}
+
+// MemoCall describes one call of a function that has a MemoClass.
+//
+//	digest (32) · whole uint8 · refs as a counted list · inputs (a uint32 and bytes, each name ended by a zero byte)
+//	batch uint64 · count uint8 · count × offer (a uint32 and bytes)
+//
+// It is an argument, so that it stays with the call in the job's log.
+type MemoCall struct {
+	// Digest stands for all that the caller has compared: code, options, arguments and the names of the inputs.
 	Digest [32]byte
 	// Whole has the peer compare the bytes of all other arguments. Without it, the peer compares only the values
 	// of Refs, which must be among the arguments.
 	Whole bool
 	Refs  []raygo.ObjectID
+	// Inputs has the declared files, folders and globs.
+	Inputs []string
 
-	// Checked says that the call's worker sends a MemoNote. Peers of 0.6.0 would ignore its conditions, so the digest
-	// that they read is mixed with Job, and the real one follows the refs.
-	Checked bool
-	// Offers has the conditions of cached results. The job's owner adds them. If those of one hold, the worker does
-	// not call the function. It returns their SHA-256 digest, as an inline value of FormatMemo.
+	// The job's owner adds the rest.
+
+	// Offers has the conditions of cached results. If those of one hold, the worker does not call the function. It
+	// returns their SHA-256 digest, as an inline value of FormatMemo.
 	Offers [][]byte
+	// Batch is equal for calls that were all ready to run before the first of them was placed. So one look at a file
+	// may confirm the offers of all.
+	Batch uint64
 }
 
-// Bounds of the conditions of a result, in bytes, and of the parts of a MemoClass. A result beyond the first is not
-// cached. An SDK joins the parts beyond the second.
-const (
-	MaxMemoConditions = 256 << 10
-	MaxMemoParts      = 512
-)
-
-// MemoClass describes a function whose calls are Checked.
-type MemoClass struct {
-	// Parts has a short digest of each named part of the function's code and settings. It serves to say what has
-	// changed, and tells a worker whether it has its caller's settings.
-	Parts map[string]string `cbor:"1,keyasint,omitempty"`
-	// Paths has the settings that may name files, and the function's modules, which alone end in ".py". Imports says
-	// that all modules count, as when the code imports by computed names. Only workers read these two.
-	Paths   [][]byte `cbor:"2,keyasint,omitempty"`
-	Imports bool     `cbor:"3,keyasint,omitempty"`
-}
-
-// MemoNote comes before the Result of a Checked call. Without one, the result is not cached.
+// MemoNote comes before the Result of a call with a MemoCall. Without one, the result is not cached.
 //
 //	task (20) · conditions, refusal, changed (each a uint32 and bytes)
 type MemoNote struct {
@@ -105,25 +114,23 @@ func ParseMemoNote(p []byte) (MemoNote, error) {
 func (m *MemoCall) AppendArg(b []byte) []byte {
 	b = append(b, byte(ArgInline), byte(FormatMemo), 0, 0, 0, 0)
 	start := len(b)
-	b = append(b, m.Job[:]...)
-	for _, text := range [...]string{m.Version, m.Function, m.Source} {
-		b = append(binary.LittleEndian.AppendUint32(b, uint32(len(text))), text...)
-	}
-	first := m.Digest
-	if m.Checked {
-		first = sha256.Sum256(append(m.Job[:], m.Digest[:]...))
-	}
-	b = append(b, first[:]...)
+	b = append(b, m.Digest[:]...)
 	whole := byte(0)
 	if m.Whole {
 		whole = 1
 	}
 	b = appendIDs(append(b, whole), m.Refs)
-	if m.Checked {
-		b = append(append(b, m.Digest[:]...), byte(len(m.Offers)))
-		for _, offer := range m.Offers {
-			b = append(u32(b, uint32(len(offer))), offer...)
-		}
+	size := 0
+	for _, name := range m.Inputs {
+		size += len(name) + 1
+	}
+	b = u32(b, uint32(size))
+	for _, name := range m.Inputs {
+		b = append(append(b, name...), 0)
+	}
+	b = append(binary.LittleEndian.AppendUint64(b, m.Batch), byte(len(m.Offers)))
+	for _, offer := range m.Offers {
+		b = append(u32(b, uint32(len(offer))), offer...)
 	}
 	binary.LittleEndian.PutUint32(b[start-4:], uint32(len(b)-start))
 	return b
@@ -149,22 +156,15 @@ func CutMemoCall(all []Arg) (args []Arg, encoded []byte) {
 // ParseMemoCall reads what CutMemoCall has returned.
 func ParseMemoCall(encoded []byte) (m MemoCall, err error) {
 	c := cursor{b: encoded}
-	copy(m.Job[:], c.take(len(m.Job)))
-	m.Version = string(c.bytes())
-	m.Function = string(c.bytes())
-	m.Source = string(c.bytes())
 	copy(m.Digest[:], c.take(len(m.Digest)))
 	m.Whole = c.u8() != 0
 	m.Refs = c.objects()
-	m.Checked = len(c.b) > 0
-	if m.Checked {
-		copy(m.Digest[:], c.take(len(m.Digest)))
-		for range c.u8() {
-			m.Offers = append(m.Offers, c.bytes())
-		}
+	if names := string(c.bytes()); names != "" {
+		m.Inputs = strings.Split(strings.TrimSuffix(names, "\x00"), "\x00")
 	}
-	if c.err == nil && (len(m.Version) > MaxMemoVersion || max(len(m.Function), len(m.Source)) > maxMemoText) {
-		return m, fmt.Errorf("%w: the version, name or file of a memoized function is too long", ErrFrame)
+	m.Batch = c.u64()
+	for range c.u8() {
+		m.Offers = append(m.Offers, c.bytes())
 	}
 	return m, c.err
 }

@@ -9,9 +9,9 @@ import (
 
 func FuzzMemoCall(f *testing.F) {
 	const head = 6 // of an inline argument
-	sample := MemoCall{Version: "v1", Function: "load", Source: "a.py", Whole: true, Refs: []raygo.ObjectID{{1}}}
+	sample := MemoCall{Whole: true, Refs: []raygo.ObjectID{{1}}, Inputs: []string{"data/", "*.csv"}}
 	f.Add(sample.AppendArg(nil)[head:])
-	sample.Checked, sample.Offers = true, [][]byte{{1, 2}}
+	sample.Batch, sample.Offers = 7, [][]byte{{1, 2}}
 	f.Add(sample.AppendArg(nil)[head:])
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {

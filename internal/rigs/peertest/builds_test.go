@@ -261,3 +261,14 @@ func TestTheFlagsOfAProgramCountForItsCachedCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherBuildReusesCachedResultsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	p := peertest.Cluster(t, 1).Peer(0)
+	for flag, notice := range map[string]string{"-plain": "a change in the executable", "-across-builds": "reused 1"} {
+		succeeds(t, p, ledgerBuild(t, "first"), "cached", flag)
+		if _, said := succeeds(t, p, ledgerBuild(t, "second"), "cached", flag); !strings.Contains(said, notice) {
+			t.Errorf("with %s, want the notice %q:\n%s", flag, notice, said)
+		}
+	}
+}

@@ -73,10 +73,8 @@ func (c *Cache) End(a *Attempts, r *msg.Result) {
 		return
 	}
 	switch {
-	case !call.described.Checked:
-		note = &ipc.MemoNote{}
-	case note == nil || note.Task != r.Task || call.class == nil:
-		note = &ipc.MemoNote{Refusal: "its job uses raygo 0.6.0, which does not compare files"}
+	case note == nil || note.Task != r.Task:
+		note = &ipc.MemoNote{Refusal: "its worker has not described its inputs"}
 	case note.Changed != "":
 		c.tell(call, recomputed, "%s runs again, because %s has changed", note.Changed)
 	}
@@ -96,7 +94,7 @@ func (c *Cache) write(call *lastingCall, note *ipc.MemoNote, out *msg.Outcome) e
 	case note.Refusal != "":
 		return errors.New(note.Refusal)
 	case len(note.Conditions) > ipc.MaxMemoConditions:
-		return errors.New("it uses too many files to compare them")
+		return errors.New("its arguments and its result have too many paths: use their folder instead")
 	case len(out.Nested) > 0:
 		return errors.New("it has a ref or an actor's handle inside it, which ends with the job: return values")
 	case out.Value.Kind != msg.Inline && out.Value.Kind != msg.Stored:
@@ -111,7 +109,7 @@ func (c *Cache) write(call *lastingCall, note *ipc.MemoNote, out *msg.Outcome) e
 		return err
 	}
 	v.Conditions = note.Conditions
-	if call.class != nil && len(call.class.Parts) <= ipc.MaxMemoParts {
+	if call.class.Declared && len(call.class.Parts) <= ipc.MaxMemoParts {
 		v.Parts = call.class.Parts
 	}
 	entry := c.entryOf(call.job.User(), key)

@@ -4,7 +4,6 @@
 package memoizer
 
 import (
-	"cmp"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -89,15 +88,8 @@ func (c *Cache) Lookup(e *msg.Memo) {
 // lookUpInMemory looks for the result of a call without a version. The loop is held.
 func (c *Cache) lookUpInMemory(j *jobs.Job, class *ipc.Class, args []ipc.Arg, e *msg.Memo) {
 	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
-	mayRestart := j.MayRestart()
 	c.Loop.Go(func() {
-		call := memo.Call{Identity: j.BelongsTo, Class: class, Args: args, Values: e.Values}
-		// Without a CID no other job shares results. A job that may restart needs the same keys at a later
-		// owner, which may not have the program.
-		call.Program = j.ID.String()
-		if !mayRestart {
-			call.Program = cmp.Or(j.ProgramName(c.Loop.Context()), call.Program)
-		}
+		call := memo.Call{Job: j.ID, Class: class, Args: args, Values: e.Values}
 		names, err := c.Fetcher.Names(c.Loop.Context(), e.Sources)
 		if err != nil && c.Loop.Context().Err() == nil {
 			c.Logger.Warn("a memoized call runs, because an argument cannot be compared", "task", e.Task, "err", err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -66,6 +67,10 @@ func (c *Cache) lookUpLasting(call *lastingCall, e *msg.Memo) {
 	l := &lookup{
 		lastingCall: call, again: e.Again, confirmed: e.Confirmed,
 		answer: msg.MemoAnswer{Task: e.Task, Award: e.Award, OnDisk: true},
+	}
+	if w := (warning{call.function.Name, undeclared}); !call.class.Declared && !c.hasWarned(call.job, w) {
+		c.warnOnce(call.job, w, fmt.Sprintf("only this job reuses the results of %s. For later jobs, declare the "+
+			"files that it reads, even if there are none: inputs=[...] in Python, raygo.Inputs(...) in Go", w.function))
 	}
 	if len(e.Sources) == 0 {
 		c.enqueue(l)
@@ -149,7 +154,7 @@ func (c *Cache) find(s *search, batch []*lookup) {
 		var peers []string
 		c.Loop.Turn(func() {
 			isSpared := func(peer string) bool { return len(missing) == 0 || asked[peer] || !s.shunned[peer].IsZero() }
-			peers = slices.DeleteFunc(c.peersWith(msg.FeatureCache), isSpared)
+			peers = slices.DeleteFunc(c.otherPeers(), isSpared)
 			if len(peers) == 0 {
 				c.conclude(batch)
 			}
@@ -167,7 +172,7 @@ func (c *Cache) find(s *search, batch []*lookup) {
 func (l *lookup) isFound() bool { return l.answer.Value.Kind != msg.None || len(l.holders) > 0 }
 
 func questionFor(lookups []*lookup, describe bool) *wire.CacheAsk {
-	ask := &wire.CacheAsk{User: lookups[0].job.User(), Paged: true, Describe: describe}
+	ask := &wire.CacheAsk{User: lookups[0].job.User(), Describe: describe}
 	for _, l := range lookups {
 		ask.Find = append(ask.Find, l.key)
 	}
@@ -246,36 +251,27 @@ func (l *lookup) take(peer string, hit wire.CacheHit) {
 	}
 }
 
-// peersWith lists the linked peers that have some features. Clients run no calls. The loop is held.
-func (c *Cache) peersWith(features msg.Features) (ids []string) {
+// otherPeers lists the linked peers. Clients run no calls, and so have no results. The loop is held.
+func (c *Cache) otherPeers() (ids []string) {
 	peers := c.Remotes.Peers()
 	for i := range peers {
-		if peers[i].Features.Has(features) {
-			ids = append(ids, peers[i].Peer)
-		}
+		ids = append(ids, peers[i].Peer)
 	}
 	return ids
 }
 
 // conclude answers the lookups of a batch, or begins to load their results. The loop is held.
 func (c *Cache) conclude(batch []*lookup) {
-	j := batch[0].job
-	hasOlder := len(c.peersWith(msg.FeatureCacheChecks)) < len(c.Remotes.Peers())
-	if hasOlder && batch[0].described.Checked {
-		c.warnOnce(j, warning{topic: olderPeers}, "calls that run at peers before raygo 0.7.0 are not cached, "+
-			"because those do not compare files: upgrade them")
-	}
-	// An older follower that became the owner would take a confirmation for the result.
-	mayOffer := !hasOlder || !j.HasLog()
+	number := rand.Uint64()
 	var done []*lookup
 	for _, l := range batch {
 		if l.answer.Value.Kind == msg.None && len(l.holders) > 0 {
 			c.Loop.Go(func() { c.load(l) })
 			continue
 		}
-		if !l.isFound() && len(l.offers) > 0 && mayOffer {
+		if !l.isFound() && len(l.offers) > 0 {
 			args, _ := ipc.ParseArgs(l.args.Raw) // they were parsed before
-			l.described.Offers = l.offers
+			l.described.Offers, l.described.Batch = l.offers, number
 			l.answer.Args = l.described.ReplaceIn(&args)
 		}
 		done = append(done, l)

@@ -21,7 +21,7 @@ import (
 // such a call (find.go), and has the holder of a large result load it into its own store (load.go). Both compute the
 // same key.
 //
-// A result may have conditions: the files that its call has used. A peer cannot compare those, since it has neither
+// A result may have conditions: the state of its input files. A peer cannot compare those, since it has neither
 // the worker's view of the disk nor its rights. So the owner offers them to a worker: see ipc.MemoCall.
 
 // lastingCall is a memoized call with a version.
@@ -29,39 +29,44 @@ type lastingCall struct {
 	job       *jobs.Job
 	function  memo.Function
 	described ipc.MemoCall
-	// class is nil if the program, or a peer that has passed the class on, is of 0.6.0.
-	class *ipc.MemoClass
+	class     *ipc.MemoClass
 	// args are the function's own arguments, and values those of the refs among them.
 	args   ipc.Args
 	values []msg.Resolved
 }
 
-// lastingCallOf returns nil if the arguments are not those of a lasting call. An error says that they are malformed.
+// lastingCallOf returns nil if the arguments are not those of a lasting call. An error says why the call
+// cannot be cached.
 func lastingCallOf(j *jobs.Job, class *ipc.Class, args ipc.Args, values []msg.Resolved) (*lastingCall, error) {
 	own, encoded := ipc.CutMemoCall(args.List)
 	if encoded == nil {
 		return nil, nil
 	}
+	if class.Memo == nil {
+		return nil, errEarlierSDK
+	}
+	if err := class.Memo.Validate(class.Function); err != nil {
+		return nil, err
+	}
 	described, err := ipc.ParseMemoCall(encoded)
 	if err != nil {
 		return nil, err
 	}
-	source := described.Source
+	source := filepath.Clean(class.Memo.Source)
 	if !filepath.IsAbs(source) {
 		source = filepath.Join(cmp.Or(j.Dir, j.AbsentDir), source)
-	} else if described.Checked { // Programs of 0.6.0 find their results under the path as it is.
-		source = filepath.Clean(source)
 	}
 	args.List = own
 	return &lastingCall{
 		job: j, described: described, class: class.Memo, args: args, values: values,
-		function: memo.NewFunction(described.Function, described.Version, source),
+		function: memo.NewFunction(class.Function, class.Memo.Version, source),
 	}, nil
 }
 
 var (
-	errNestedRef = errors.New("an argument has a ref inside it: pass the ref itself, or gather several")
-	errNoContent = errors.New("an argument is a stream, or has no value that can be compared")
+	errEarlierSDK = errors.New("its job was started with a raygo before 0.8.0")
+	errNestedRef  = errors.New("an argument has a ref inside it: pass the ref itself, or gather several")
+	errNoContent  = errors.New("an argument is a stream, or has no value that can be compared")
 )
 
 // key computes the name of the call's result. That may take long for stored arguments.
@@ -74,6 +79,9 @@ func (l *lastingCall) key(ctx context.Context, store memo.Namer) (wire.CacheKey,
 		args = l.args.List
 	}
 	call := memo.Call{Class: &ipc.Class{Code: l.described.Digest[:]}, Args: args, Values: l.values}
+	if !l.class.Declared {
+		call.Job = l.job.ID
+	}
 	key, ok := call.Key(ctx, store)
 	if !ok {
 		return wire.CacheKey{}, errNoContent

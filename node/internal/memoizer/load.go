@@ -50,12 +50,9 @@ func (c *Cache) load(l *lookup) {
 // loadAt makes a result the task's own object at its holder, and completes the lookup's answer.
 func (c *Cache) loadAt(ctx context.Context, l *lookup, from holder) (err error) {
 	load := &wire.CacheLoad{Key: l.key, CID: from.hit.CID, Task: l.answer.Task}
-	switch {
-	case from.peer == c.Self.ID:
+	if from.peer == c.Self.ID {
 		err = c.loadHere(ctx, l.job.User(), load)
-	case !c.Mesh.FeaturesOf(from.peer).Has(msg.FeatureCacheChecks):
-		return c.copyFromOlder(ctx, l, from)
-	default:
+	} else {
 		c.Loop.Do(&msg.MemoAnswer{Task: l.answer.Task, Award: l.answer.Award, Holder: from.peer})
 		wait := loadWait + time.Duration(from.hit.Size/loadRate)*time.Second
 		ctx, cancel := context.WithTimeout(ctx, min(wait, mesh.MaxAskWait))
@@ -63,15 +60,14 @@ func (c *Cache) loadAt(ctx context.Context, l *lookup, from holder) (err error) 
 		ask := wire.Encoded(&wire.CacheAsk{User: l.job.User(), Load: load})
 		err = c.Mesh.AskParts(ctx, from.peer, wire.OpCache, ask, func([]byte) error { return nil })
 	}
-	if err == nil {
-		l.setStored(from.peer, &from.hit)
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-func (l *lookup) setStored(peer string, hit *wire.CacheHit) {
-	l.answer.Holder = peer
-	l.answer.Value = msg.Value{Kind: msg.Stored, Format: hit.Format, Size: hit.Size, Store: l.answer.Task.Object(0)}
+	l.answer.Holder = from.peer
+	l.answer.Value = msg.Value{
+		Kind: msg.Stored, Format: from.hit.Format, Size: from.hit.Size, Store: l.answer.Task.Object(0),
+	}
+	return nil
 }
 
 // loadFor loads a result for the owner of a job. The question may have overtaken the message that opens the job here.
@@ -95,7 +91,7 @@ func (c *Cache) loadHere(ctx context.Context, user string, load *wire.CacheLoad)
 		return err
 	}
 	defer r.Close()
-	return c.store(ctx, load.Task, r.Manifest.Size, func(i int) ([]byte, error) { return c.block(r, i) })
+	return c.store(ctx, load.Task, r)
 }
 
 // open opens the result that a lookup has found.
@@ -108,18 +104,14 @@ func (c *Cache) open(user string, key wire.CacheKey, cid string) (*memo.Result, 
 	return r, err
 }
 
-func (c *Cache) block(r *memo.Result, i int) ([]byte, error) {
-	return unlessHung(c, func(func()) ([]byte, error) { return r.Block(i) })
-}
-
-// store makes a task's result of the blocks that read returns.
-func (c *Cache) store(ctx context.Context, task raygo.TaskID, size uint64, read func(int) ([]byte, error)) error {
-	draft := c.Store.Draft(task.Job())
+// store makes a task's result of a cached one.
+func (c *Cache) store(ctx context.Context, task raygo.TaskID, r *memo.Result) error {
+	draft, size := c.Store.Draft(task.Job()), r.Manifest.Size
 	if _, err := c.Store.Alloc(ctx, draft, size); err != nil {
 		return err
 	}
 	for i := 0; uint64(i)*objects.BlockSize < size; i++ {
-		b, err := read(i)
+		b, err := unlessHung(c, func(func()) ([]byte, error) { return r.Block(i) })
 		if err == nil {
 			_, err = c.Store.WriteUnsealed(draft, b, int64(i)*objects.BlockSize)
 		}

@@ -49,7 +49,7 @@ const (
 	recomputed
 	differing
 	evicting
-	olderPeers
+	undeclared
 	hanging
 )
 
@@ -117,7 +117,7 @@ func (c *Cache) noteMiss(l *lookup) {
 	}
 	c.misses.Add(1)
 	w := warning{l.function.Name, recomputed}
-	if len(l.stored) > 0 && l.class != nil && !c.stateOf(l.job).warned[w] {
+	if len(l.stored) > 0 && l.class.Declared && !c.hasWarned(l.job, w) {
 		c.warnOnce(l.job, w, fmt.Sprintf("%s runs again, because %s", w.function, whyMissed(l.class.Parts, l.stored)))
 	}
 }
@@ -126,22 +126,16 @@ func (c *Cache) noteMiss(l *lookup) {
 func whyMissed(parts map[string]string, stored []wire.CacheFunction) string {
 	var fewest []string
 	for _, f := range stored {
-		if len(f.Parts) == 0 {
-			continue
-		}
 		all := maps.Clone(f.Parts)
 		maps.Copy(all, parts)
 		isSame := func(name string) bool { return f.Parts[name] == parts[name] }
 		changed := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), isSame)
 		if len(changed) == 0 {
-			return "the cache has no result for these arguments"
+			return "the cache has no result for these arguments and inputs"
 		}
 		if fewest == nil || len(changed) < len(fewest) {
 			fewest = changed
 		}
-	}
-	if fewest == nil {
-		return "its cached results are from raygo 0.6.0, which compared neither helpers nor files"
 	}
 	return "of a change in " + listed(fewest)
 }
@@ -151,6 +145,9 @@ func (c *Cache) tell(call *lastingCall, t topic, format string, more ...any) {
 	text := fmt.Sprintf(format, append([]any{call.function.Name}, more...)...)
 	c.Loop.Turn(func() { c.warnOnce(call.job, warning{call.function.Name, t}, text) })
 }
+
+// hasWarned reports whether a job needs a warning no more. The loop is held.
+func (c *Cache) hasWarned(j *jobs.Job, w warning) bool { return j.Ended() || c.stateOf(j).warned[w] }
 
 // warnOnce shows a warning to a job's drivers, unless they have had it. The loop is held.
 func (c *Cache) warnOnce(j *jobs.Job, w warning, text string) {

@@ -12,7 +12,6 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -34,8 +33,6 @@ func (c *Cache) AnswerPeer(ctx context.Context, from string, body []byte) ([]byt
 		return nil, raygo.Fail(raygo.CodeNotYours, "the cached results of %q belong to another user", ask.User)
 	}
 	switch {
-	case ask.Read != nil:
-		return c.readForOlder(ask.User, ask.Read)
 	case ask.Load != nil:
 		return nil, c.loadFor(ctx, from, ask.Load)
 	case ask.List != nil:
@@ -70,13 +67,13 @@ func (c *Cache) findAll(ask *wire.CacheAsk) (*wire.CacheHits, error) {
 	return unlessHung(c, func(progress func()) (*wire.CacheHits, error) {
 		found := &wire.CacheHits{}
 		if ask.Describe && len(ask.Find) > 0 {
-			if parts, ok := c.Disk.Parts(c.entryOf(ask.User, ask.Find[0])); ok {
+			if parts, ok := c.Disk.Parts(c.entryOf(ask.User, ask.Find[0])); ok && len(parts) > 0 {
 				found.Function = &wire.CacheFunction{Parts: parts}
 			}
 		}
 		size := 0
 		for i, key := range ask.Find {
-			if ask.Paged && size >= pageSize {
+			if size >= pageSize {
 				found.Rest = len(ask.Find) - i
 				break
 			}
@@ -96,7 +93,7 @@ func (c *Cache) findOne(ask *wire.CacheAsk, key wire.CacheKey) (hit wire.CacheHi
 	if err == nil {
 		defer r.Close()
 		hit = wire.CacheHit{Format: r.Format, Size: r.Manifest.Size, Conditions: r.Conditions}
-		if hit.Size <= msg.SmallLimit || (ask.Paged && hit.Size <= raygo.InlineLimit) {
+		if hit.Size <= raygo.InlineLimit {
 			hit.Bytes, err = r.Block(0)
 		} else {
 			hit.CID = r.Manifest.CID().String()
@@ -122,7 +119,7 @@ func (c *Cache) AnswerCommand(ctx context.Context, q *ipc.Query) (*ipc.CacheRepo
 	}
 	ask := wire.Encoded(&wire.CacheAsk{User: caller.User(), List: list})
 	var peers []string
-	c.Loop.Turn(func() { peers = c.peersWith(msg.FeatureCache) })
+	c.Loop.Turn(func() { peers = c.otherPeers() })
 	failed := c.Mesh.AskEach(ctx, peers, wire.OpCache, ask, listWait, func(_ string, body []byte) error {
 		var part ipc.CacheReport
 		err := ipc.Unmarshal(body, &part)

@@ -19,9 +19,10 @@ import (
 )
 
 var (
-	noise  = raygo.Func2(noiseFn, raygo.MemoizeVersion("v1"))
-	padded = raygo.Func1(paddedFn, raygo.MemoizeVersion("v1"))
-	salted = raygo.Func1(saltedFn, raygo.MemoizeVersion("v1"))
+	noise  = raygo.Func2(noiseFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
+	padded = raygo.Func1(paddedFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
+	local  = raygo.Func0(localFn)
+	salted = raygo.Func1(saltedFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
 )
 
 // noiseFn and saltedFn return other bytes each time that they run.
@@ -34,6 +35,8 @@ func noiseFn(_ context.Context, _ map[string]int, size int) ([]byte, error) {
 func saltedFn(_ context.Context, b []byte) ([]byte, error) {
 	return append([]byte(rand.Text()), b[:8]...), nil
 }
+
+func localFn(context.Context) (string, error) { return rand.Text(), nil }
 
 // cachedRun has each of some peers make values of each size, and pass them on. It returns all results, by peer.
 func cachedRun(t *testing.T, driver *peertest.Process, peers []string, opts ...raygo.InitOption) (all [][][]byte) {
@@ -129,7 +132,7 @@ func paddedFn(ctx context.Context, path string) ([]byte, error) {
 	return append(content, padding...), err
 }
 
-func TestACachedResultFollowsTheFileThatItsArgumentNames(t *testing.T) {
+func TestACachedResultFollowsTheFileThatItsCallDeclares(t *testing.T) {
 	t.Parallel()
 	c := peertest.Cluster(t, 2)
 	path := filepath.Join(t.TempDir(), "counts.txt")
@@ -140,7 +143,8 @@ func TestACachedResultFollowsTheFileThatItsArgumentNames(t *testing.T) {
 		}
 		ctx, s := c.Peer(0).Session(t)
 		defer s.Close()
-		got, err := raygo.Get(ctx, padded.Options(peertest.On(c.IDs()[peer]), raygo.MaxRetries(0)).Remote(ctx, path))
+		declared := padded.Options(raygo.Inputs(path), peertest.On(c.IDs()[peer]), raygo.MaxRetries(0))
+		got, err := raygo.Get(ctx, declared.Remote(ctx, path))
 		if err != nil || !bytes.HasPrefix(got, []byte(content)) {
 			t.Fatalf("got %.5q for %q: %v", got, content, err)
 		}
@@ -151,6 +155,28 @@ func TestACachedResultFollowsTheFileThatItsArgumentNames(t *testing.T) {
 	south := run("south", 0)
 	wantReused(t, "of two for one call", 1, south, run("south", 1))
 	wantReused(t, "when the file is as before", 1, north, run("north", 1))
+}
+
+func TestWithoutInputsOnlyOneJobReusesAResult(t *testing.T) {
+	t.Parallel()
+	p := peertest.Cluster(t, 1).Peer(0)
+	for name, option := range map[string]raygo.Option{"memory": raygo.Memoize(), "disk": raygo.MemoizeVersion("v1")} {
+		results := map[string]int{}
+		for range 2 {
+			ctx, s := p.Session(t)
+			for range 2 {
+				result, err := raygo.Get(ctx, local.Options(option).Remote(ctx))
+				if err != nil {
+					t.Fatal(err)
+				}
+				results[result]++
+			}
+			s.Close()
+		}
+		if len(results) != 2 {
+			t.Errorf("%s: two jobs with two calls each have got %v", name, results)
+		}
+	}
 }
 
 func TestAPeerThatComesLateUsesItsCache(t *testing.T) {

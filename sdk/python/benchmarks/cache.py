@@ -41,7 +41,7 @@ def work(system: str, calls: int) -> None:
         import raygo
 
         raygo.init("local", num_cpus=2)
-        task = raygo.remote(memoize="v1" if system == "cached" else False)(square)
+        task = raygo.remote(memoize="v1" if system == "cached" else False, inputs=[])(square)
         results = raygo.get([task.remote(x) for x in range(calls)])
         raygo.shutdown()
     if results != [square(x) for x in range(calls)]:

@@ -210,9 +210,10 @@ def test_the_classes_of_two_saved_models_stay_apart(project):
     """
     compare = """
     import pathlib, pickle
-    load = cached(lambda path: pickle.loads(pathlib.Path(path).read_bytes()))
+    load = cached(lambda path: pickle.loads(path.read_bytes()))
     same = cached(lambda model: model)
-    print([model.rate for model in raygo.get([same.remote(load.remote(f"model{n}.pkl")) for n in (2, 3)])])
+    models = [load.remote(pathlib.Path(f"model{n}.pkl")) for n in (2, 3)]
+    print([model.rate for model in raygo.get([same.remote(model) for model in models])])
     """
     for rate in "23":
         project.run(train, "train.py", RATE=rate)
@@ -272,7 +273,7 @@ def test_an_actor_of_an_earlier_run_takes_a_cached_instance_and_a_passed_one_for
         def has(self, pair):
             return pair == self.pair
 
-    make = raygo.remote(memoize="v1")(lambda: Pair(1))
+    make = raygo.remote(memoize="v1", inputs=[])(lambda: Pair(1))
     raygo.init(namespace="store")
     store = Store.remote()
     raygo.get(store.put.remote(make.remote()))

@@ -19,39 +19,12 @@ def project(tmp_path):
     return Project(tmp_path)
 
 
-def follows_the_file(project, script):
-    for text, calls in (("1", ["call"]), ("1", []), ("22", ["call"])):
-        write(project.folder, {"a.txt": text})
-        assert project.run(script) == calls
-        assert project.out == f"{text}\n"
-
-
-def test_a_file_that_one_names_counts_if_native_code_reads_it(project):
-    script = """
-    import ctypes
-    @cached
-    def read(files):
-        ran("call")
-        return os.read(ctypes.CDLL(None).open(files["input"].encode(), 0), 10).decode()
-    print(raygo.get(read.remote(frozendict(input="a.txt"))))
-    """
-    follows_the_file(project, script)
-
-
-def test_a_file_that_an_earlier_call_has_loaded_into_a_part_of_one_counts(project):
-    module = """
-        STATE = frozendict(texts=[])
-        def warm(): STATE["texts"].append(open("a.txt").read())
-        def get(): return STATE["texts"][-1]
-    """
-    script = """
-    import models
-    get = cached(lambda: ran("call") or models.get())
-    raygo.get(raygo.remote(lambda: models.warm()).remote())
-    print(raygo.get(get.remote()))
-    """
-    write(project.folder, {"models.py": module})
-    follows_the_file(project, script)
+def test_one_counts_as_a_setting_of_a_module(project):
+    write(project.folder, {"config.py": "import os\nRATES = frozendict(a=os.environ['RATE'])"})
+    script = "import config; print(raygo.get(cached(lambda: ran('call') or config.RATES['a']).remote()))"
+    for rate, calls in (("1", ["call"]), ("1", []), ("22", ["call"])):
+        assert project.run(script, RATE=rate) == calls
+        assert project.out == f"{rate}\n"
 
 
 def test_go_gets_it_as_a_map():

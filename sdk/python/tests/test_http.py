@@ -265,7 +265,8 @@ def test_what_a_server_took_outlives_it(lost):
 
 
 def test_a_job_that_is_uploaded_again_finds_its_cached_results(first):
-    script = "import os, raygo\nread = raygo.remote(memoize='v1')(lambda: open('data').read() + os.urandom(8).hex())\n"
+    script = "import os, raygo\nread = raygo.remote(memoize='v1', inputs=['data'])"
+    script += "(lambda: open('data').read() + os.urandom(8).hex())\n"
     script += "print('got', raygo.get(read.remote()))"
     results = []
     for number, data in enumerate("aab"):

@@ -127,20 +127,21 @@ def test_a_missing_module_fails_the_call(peer, tmp_path):
     assert "No module named 'modle'" in drive(peer, tmp_path, "", script).stdout
 
 
-def test_cached_results_depend_on_what_the_import_has_read(peer, tmp_path):
+def test_a_cached_function_declares_what_the_import_has_read(peer, tmp_path):
     script = """
-    @raygo.remote(memoize="v1")
+    @raygo.remote(memoize="v1", inputs=[INPUT])
     def predict():
         import model
         return model.TEXT, time.time()
 
     print(*raygo.get(predict.remote()))
     """
-    runs = []
+    module, runs = "TEXT = open(WEIGHTS).read()", []
     for weights in ("old", None, "new"):
         write(tmp_path, {"weights": weights} if weights else {})
-        runs.append(drive(peer, tmp_path, "TEXT = open(WEIGHTS).read()", script).stdout)
+        runs.append(drive(peer, tmp_path, module, script.replace("INPUT", repr(str(tmp_path / "weights")))).stdout)
     assert runs[0] == runs[1] and runs[2].startswith("new")
+    assert "weights, which inputs does not list" in drive(peer, tmp_path, module, script.replace("INPUT", "")).stderr
 
 
 def test_a_descriptor_that_the_peer_has_inherited_is_no_obstacle(tmp_path, monkeypatch):

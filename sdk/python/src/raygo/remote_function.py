@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, ov
 
 from raygo._calls import _call, _groups, _options
 from raygo._calls._source import Source
-from raygo._env import _edits, _late, _runtime_env, _threads
-from raygo._objects import _cached, _class_names, _session, _values
+from raygo._env import _late, _runtime_env, _threads
+from raygo._objects import _class_names, _session, _values
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
@@ -44,7 +44,6 @@ class RemoteFunction(Generic[Handle]):
         # A memoized call is known by the bytes of its arguments, so those must not depend on earlier calls.
         self._cutter = None if options.get("memoize") else source.cutter
         if isinstance(options.get("memoize"), str):
-            _cached.variables[_cached.WATCH_FILES] = "1"
             _class_names.digest = _digest_of
         # The arguments and the result of the last call of `options` that could be cached.
         self._variant: tuple[object, RemoteFunction[Any]] | None = None
@@ -141,11 +140,11 @@ class RemoteFunction(Generic[Handle]):
         self._additions = code.additions
         is_described = self._memo and self._memo.pickled is code.pickled[0]
         if isinstance(self._options.get("memoize"), str) and not is_described:
-            from raygo._calls._memo import memo_of  # workers start faster without it
+            from raygo._calls._memo import Memo  # workers start faster without it
 
-            self._memo = memo_of(session, self._source, code, self._options)
+            self._memo = Memo(session, self._source, code, self._options)
         env = _runtime_env.of_class(self._options.get("runtime_env")) | _threads.of_class(self._options.get("num_cpus"))
-        env |= code.variables | _late.variables(code.additions) | _cached.variables | _edits.variables()
+        env |= code.variables | _late.variables(code.additions) | (self._memo.variables if self._memo else {})
         written = getattr(self._function, "__code__", None)
         options = _options.encode(self._options, self._returns, env | self._source.variables)
         options[_wire.ORIGIN] = self._source.origin
@@ -229,9 +228,11 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
             TaskTimeoutError.
         priority: Among the job's waiting tasks, a higher priority starts first; 0 by default.
-        memoize: The function is pure, so a call may get the result of an earlier one with equal arguments. With a
-            version such as "v1", results are cached on disk, and reused while the code, settings and files that the
-            call uses are unchanged. With True, they are kept in memory.
+        memoize: The function is pure, so a call may get the result of an earlier one with equal arguments. With True,
+            results are kept in memory for this job. With a version such as "v1", they are cached on disk.
+        inputs: The files, folders and globs that a function with a version reads, or a function of the call's
+            arguments that returns them. With it, later jobs reuse a result while the arguments, the code and those
+            files are unchanged. [] declares that there are none.
         name: The task's name in logs and lists.
         enable_task_events: False keeps the task out of lists and timelines.
         scheduling_strategy: "DEFAULT", "SPREAD", or one of `raygo.util.scheduling_strategies`.

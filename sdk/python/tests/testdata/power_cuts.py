@@ -24,7 +24,7 @@ WORK = """
 import json, sys, raygo
 raygo.init(runtime_env={"pip": json.loads(sys.argv[2])})
 
-@raygo.remote(memoize="v1", scheduling_strategy="SPREAD")
+@raygo.remote(memoize="v1", inputs=[], scheduling_strategy="SPREAD")
 def block(n):
     import sample
     print("block", n)

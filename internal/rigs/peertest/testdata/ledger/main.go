@@ -37,7 +37,7 @@ var (
 	Add      = raygo.Method1((*Ledger).Add)
 	Delegate = raygo.Method0((*Ledger).Delegate, raygo.ReadOnly())
 	Issue    = raygo.Func0(issue)
-	Quote    = raygo.Func0(quote, raygo.MemoizeVersion("1"))
+	Quote    = raygo.Func0(quote, raygo.MemoizeVersion("1"), raygo.Inputs())
 )
 
 func newLedger(_ context.Context, gate string) (*Ledger, error) {
@@ -191,7 +191,11 @@ func quote(context.Context) (string, error) { return os.Args[2], nil }
 
 // cached prints the result of a cached call that reads the command line.
 func cached(ctx context.Context) error {
-	text, err := raygo.Get(ctx, Quote.Remote(ctx))
+	quote := Quote
+	if os.Args[2] == "-across-builds" {
+		quote = quote.Options(raygo.AcrossBuilds())
+	}
+	text, err := raygo.Get(ctx, quote.Remote(ctx))
 	fmt.Println(text)
 	return err
 }

@@ -11,7 +11,7 @@ from typing import Any
 from raygo._calls import _actor_options, _call, _identity, _interface, _notices
 from raygo._calls._interface import Interface
 from raygo._calls._source import Source
-from raygo._env import _edits, _late
+from raygo._env import _late
 from raygo._objects import _repeatable, _session, _store
 from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef
@@ -222,7 +222,7 @@ def create(
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)
-    encoded[_wire.ENV] |= code.variables | source.variables | _late.variables(code.additions) | _edits.variables()
+    encoded[_wire.ENV] |= code.variables | source.variables | _late.variables(code.additions)
     if options.get("checkpoint"):  # a state may depend on hash(), as the shards of a table do
         encoded[_wire.ENV].setdefault("PYTHONHASHSEED", _repeatable.hash_seed(session.job))
     written = getattr(source.function.__init__, "__code__", None)

@@ -3,7 +3,7 @@
 A pickle would not do. It depends on the order of sets, on which equal strings are one object, on the lines of a
 function, and on a random ID for each class of a script. So this walks over the parts of a value, as pickle would.
 
-Importable functions, classes and modules count by name here. `_definitions` follows those of the user.
+Importable functions, classes and modules count by name here. `_definitions` follows those that travel by value.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ import hashlib
 import io
 import itertools
 import marshal
-import os
 import pickle
 import re
 import sys
@@ -25,7 +24,7 @@ import types
 from collections.abc import Callable, Iterable, Set
 from typing import Any
 
-from raygo._calls import _hints, _own_code
+from raygo._calls import _own_code
 from raygo._objects import _lazy_imports, _random, _reducers, _repeatable, _values
 from raygo._objects._refs import ObjectRef
 
@@ -34,26 +33,27 @@ _MARSHAL = 2  # the last version of the format that does not note which objects 
 _NEW: object = vars(copyreg)["__newobj__"]  # makes an instance whose class says nothing about pickling
 _CODE_FLAGS = 0x2AC  # those of *args, **kwargs, generators and coroutines
 _CHUNK = 16 << 20  # bytes of an array that are copied at a time, if it is not contiguous
-MAX_TEXT = 1024  # characters of one that a walk lists
-_AT_NAME = re.compile(r"@(\w+)")
 _SHORT = 64  # characters or bytes
-# These have no texts, or a walk follows them apart from the value that has them.
-_NOT_LISTED = (bytearray, memoryview, pickle.PickleBuffer, type, types.FunctionType, types.ModuleType, ObjectRef)
 _NESTED = frozenset((tuple, list, dict))
-# A list of more items is a table. Its texts are data, and no settings.
-MANY_ITEMS = 128
+# A list of more items is a table.
+_MANY_ITEMS = 128
 # A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
 SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
 # The classes of those packages that hold data, apart from exceptions.
-_DATA_CLASSES = ("logging.LogRecord", "rich.markdown.", "rich.panel.", "rich.table.", "rich.text.", "rich.tree.")
+_DATA_CLASSES = tuple(
+    "logging.LogRecord logging.Formatter logging.PercentStyle logging.Str "
+    "rich.markdown. rich.panel. rich.table. rich.text. rich.tree.".split()
+)
 # These hold a schema of pydantic's, in which a class goes by its name and its address.
 _SCHEMA_CLASSES = ("pydantic_core._pydantic_core.Schema", "pydantic.type_adapter.")
 # The `repr` of these has all their content.
 _PRINTED = ("datetime.date", "datetime.timedelta", "decimal.Decimal", "uuid.UUID")
 _OF_NUMPY = ("number", "bool_", "character", "datetime64")  # The type and the bytes of these scalars have it too.
+_OF_NAMED_TYPES = ("__value__", "__bound__", "__constraints__", "__supertype__")
+_OF_REMOTE = ("memoize", "inputs", "runtime_env")  # the options that count
 _ADDRESS = re.compile(r"(?<=\w):\d{7,}")
 
 
@@ -66,27 +66,13 @@ def of_scalars(values: Iterable[Any]) -> bytes:
     return marshal.dumps([_repeatable.original(each) if type(each) is str else each for each in values], _MARSHAL)
 
 
-def at_names(texts: Iterable[str]) -> frozenset[str]:
-    """Return the names that follow `@`, by which a query of pandas takes a variable."""
-    return frozenset(_AT_NAME.findall(" ".join(texts)))
-
-
-def texts_of(code: types.CodeType) -> set[str]:
-    """Return the texts that a walk lists when it meets some code."""
-    return _read_code(code)[2]
-
-
 class Walk:
     """Computes the digests of some values, and lists the refs inside them."""
 
     def __init__(self, content_of: Callable[[ObjectRef[Any]], bytes | None]) -> None:
         """`content_of` returns the digest of a ref's value, or None to leave that to the peer."""
         self._content_of = content_of
-        # The names in the code that the walk has met, and the short texts in that code and outside of tables.
-        self.words: set[str] = set()
-        self.texts: set[str] = set()
-        self._tables = self._schemas = 0  # that the walk is inside of
-        self._lister: _Lister | None = None  # There is one once a table may have hidden the texts of an object.
+        self._schemas = 0  # that the walk is inside of
         # The refs whose values the digests do not cover, each with its number.
         self.refs: dict[ObjectRef[Any], int] = {}
         # The objects that have a digest, by id(). They are kept, so that no other gets that id. Each digest is
@@ -108,13 +94,11 @@ class Walk:
 
     def _of(self, value: Any) -> bytes:
         if type(value) is str:
-            value = self._text(value)
+            value = _repeatable.original(value)
         if type(value) in _FLAT:
             return _hash(b"scalar", marshal.dumps(value, _MARSHAL))
         key = id(value)
         if key in self._done:
-            if self._lister and not self._tables:
-                self._lister.add(value)
             return self._done[key][1][0]
         if encoded := _simple(value):
             digest = _hash(b"simple", encoded)
@@ -132,10 +116,8 @@ class Walk:
 
     def _of_compound(self, value: Any) -> bytes:
         cls = type(value)
-        if cls in (tuple, list) and len(value) > MANY_ITEMS:
-            return self._of_plain_data(value) or self._of_table(self._ordered, value)
-        if cls in (set, frozenset) and len(value) > MANY_ITEMS:
-            return self._of_table(self._unordered, value)
+        if cls in (tuple, list) and len(value) > _MANY_ITEMS:
+            return self._of_plain_data(value) or self._ordered(cls.__name__, value)
         if cls in (tuple, list):
             kinds = set(map(type, value))
             if kinds <= _FLAT:
@@ -156,7 +138,7 @@ class Walk:
         if cls is types.FunctionType:
             return self._of_function(value)
         if cls is types.CodeType:
-            return self._of_code(value)
+            return _of_code(value)
         if cls is types.ModuleType:
             return self._of_module(value)
         if isinstance(value, type):
@@ -168,18 +150,8 @@ class Walk:
 
     def _of_scalars(self, values: Any, has_texts: bool) -> bytes:
         if has_texts and _repeatable.changes_paths():
-            values = type(values)(self._text(each) if type(each) is str else each for each in values)
-        elif has_texts and not self._tables:
-            self.texts.update([each for each in values if type(each) is str and len(each) <= MAX_TEXT])
+            values = type(values)(_repeatable.original(each) if type(each) is str else each for each in values)
         return _hash(b"scalars", marshal.dumps(values, _MARSHAL))
-
-    def _of_table(self, combine: Callable[[str, Any], bytes], table: Any) -> bytes:
-        self._lister = self._lister or _Lister(self.texts)
-        self._tables += 1
-        try:
-            return combine(type(table).__name__, table)
-        finally:
-            self._tables -= 1
 
     def _of_plain_data(self, table: Any) -> bytes:
         """Hash nested lists, tuples and dicts of scalars, or return no bytes. Item by item that takes far longer.
@@ -211,15 +183,14 @@ class Walk:
     def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         """Short scalars stand for themselves, which saves most of the hashes."""
         encoded: list[Any] = []
-        met = self._done if self._tables else {}
         for part in parts:
-            done = met.get(id(part))
+            done = self._done.get(id(part))
             if done:  # A table may have a few dates or labels a million times.
                 encoded.append(done[1])
                 continue
             cls = type(part)
             if cls in _FLAT and (cls not in (str, bytes) or len(part) <= _SHORT):
-                encoded.append(self._text(part) if cls is str else part)
+                encoded.append(_repeatable.original(part) if cls is str else part)
             else:
                 encoded.append((self._of(part),))
         return _hash(kind.encode(), marshal.dumps(encoded, _MARSHAL))
@@ -227,17 +198,9 @@ class Walk:
     def _unordered(self, kind: str, parts: Iterable[Any]) -> bytes:
         return _hash(kind.encode(), b"".join(sorted([self._of(part) for part in parts])))
 
-    def _of_code(self, code: types.CodeType) -> bytes:
-        digest, words, texts = _read_code(code)
-        self.words |= words
-        self.texts |= texts
-        return digest
-
     def _of_function(self, function: types.FunctionType) -> bytes:
         """A decorator's wrapper has the name of the function inside, and counts with what it has captured."""
         module = function.__globals__.get("__name__")
-        if module in ("os", "posixpath", "importlib"):  # Their names say what code reads, also under an alias.
-            self.words.add(function.__name__)
         if module == function.__module__ and _reducers.has_name(function):
             return self._ordered("function", [f"{module}:{function.__qualname__}".encode()])
         if module == "functools" and hasattr(function, "registry"):
@@ -251,33 +214,22 @@ class Walk:
     def _of_module(self, module: types.ModuleType) -> bytes:
         return self._ordered("module", [module.__name__.encode()])
 
-    def _of_lazy_import(self, statement: _own_code.Import) -> bytes:
-        return self._ordered("lazy import", [ascii(tuple(statement)).encode()])
-
-    def _text(self, text: str) -> str:
-        if len(text) <= MAX_TEXT and not self._tables:
-            self.texts.add(text)
-        return _repeatable.original(text)
-
     def _of_instance(self, value: Any) -> bytes:
         cls = type(value)
         module = str(cls.__module__)  # Cython's functions have a descriptor there.
         if cls is types.CellType:
             return self._ordered("cell", [_own_code.contents(value)])
         if cls is _lazy_imports.TYPE:
-            return self._of_lazy_import(_own_code.Import(*_lazy_imports.statement_of(value)))
-        if cls is type(os.environ):
-            self.words.add("environ")
+            return self._ordered("lazy import", [_lazy_imports.statement_of(value)])
         if _is_service(value):
             return self._ordered("service", [])
         if module.startswith("pathlib") and hasattr(cls, "__fspath__"):
             return self._ordered("path", [cls, str(value)])
-        if meanings := _hints.meanings(value):
-            return self._ordered("named type", [repr(value), *meanings])
         if module in ("typing", "annotationlib"):  # their pickles have random IDs
             if hasattr(value, "__args__"):
                 return self._ordered("type", [value.__args__, getattr(value, "__metadata__", ()), value.__origin__])
-            return self._ordered("type", [repr(value)])
+            name = getattr(value, "__forward_arg__", None) or repr(value)
+            return self._ordered("type", [name, *(_evaluated(value, each) for each in _OF_NAMED_TYPES)])
         if cls is getattr(sys.modules.get("numpy"), "ndarray", None):
             return self._of_array(value)
         if issubclass(cls, getattr(sys.modules.get("torch"), "Tensor", ())):
@@ -285,7 +237,7 @@ class Walk:
         if _is_raygos(value, "ActorHandle"):
             raise IncomparableError("an actor's state cannot be compared")
         if _is_raygos(value, "RemoteFunction"):
-            return self._ordered("remote", [value._function, *map(value._options.get, ("memoize", "runtime_env"))])
+            return self._ordered("remote", [value._function, *map(value._options.get, _OF_REMOTE)])
         if cls in (_reducers.CACHED, functools.cached_property):
             return self._ordered("cached", [getattr(value, name) for name in _own_code.WRAPPED[cls]])
         if module.startswith("numba.") and hasattr(value, "py_func"):  # its pickle has a random ID
@@ -312,10 +264,10 @@ class Walk:
     ) -> bytes:
         is_schema = f"{cls.__module__}.{cls.__name__}".startswith(_SCHEMA_CLASSES)
         has_only_fields = make is _NEW and len(arguments) == 1 and type(state) is dict and not items and not pairs
-        if has_only_fields and len(state) <= MANY_ITEMS and not is_schema and not self._schemas:
+        if has_only_fields and len(state) <= _MANY_ITEMS and not is_schema and not self._schemas:
             return self._ordered("fields", [cls, arguments[0], *state, *state.values()])  # One hash, and not seven.
         has_only_arguments = state is None and not items and not pairs  # as an enum's member does
-        if has_only_arguments and len(arguments) <= MANY_ITEMS and not is_schema:
+        if has_only_arguments and len(arguments) <= _MANY_ITEMS and not is_schema:
             return self._ordered("made", [cls, make, *arguments])
         self._schemas += is_schema
         try:
@@ -341,50 +293,6 @@ class Walk:
             for start in range(0, len(array), rows):
                 content.update(array[start : start + rows].tobytes())
         return content.digest()
-
-
-class _Lister(Walk):
-    """Lists the texts of an object that a walk may have hashed inside a table, without recursion.
-
-    So a setting counts even if the rows of a table share it.
-    """
-
-    def __init__(self, texts: set[str]) -> None:
-        super().__init__(lambda _ref: None)
-        self.texts = texts
-        self._waiting: list[Any] = []
-
-    def add(self, value: Any) -> None:
-        """List the texts of a value."""
-        self._of(value)
-        while self._waiting:
-            with contextlib.suppress(Exception):  # The walk has decided whether the value can be compared.
-                self._of_compound(self._waiting.pop())
-
-    def _of(self, value: Any) -> bytes:
-        cls = type(value)
-        is_table = cls in (tuple, list, set, frozenset) and len(value) > MANY_ITEMS
-        if cls is str:
-            self._text(value)
-        elif not (cls in _FLAT or is_table or issubclass(cls, _NOT_LISTED) or id(value) in self._done):
-            self._done[id(value)] = value, (b"",)
-            if not _simple(value):
-                self._waiting.append(value)
-        return b""
-
-    def _of_scalars(self, values: Any, has_texts: bool) -> bytes:
-        return self._ordered("", values if has_texts else ())
-
-    def _ordered(self, kind: str, parts: Iterable[Any]) -> bytes:
-        for part in parts:
-            self._of(part)
-        return b""
-
-    def _of_tensor(self, tensor: Any) -> bytes:
-        return b""
-
-    def _of_array(self, array: Any) -> bytes:
-        return super()._of_array(array) if array.dtype.hasobject else b""
 
 
 def _simple(value: Any) -> bytes:
@@ -413,18 +321,13 @@ def _hash(kind: bytes, data: bytes | memoryview) -> bytes:
 
 
 @functools.lru_cache(4096)
-def _read_code(code: types.CodeType) -> tuple[bytes, set[str], set[str]]:
-    """Return the digest of some code, its words and its texts. Each call with an instance of a class needs them."""
+def _of_code(code: types.CodeType) -> bytes:
+    """Return the digest of some code. Each call with a function among its arguments needs it."""
     counts = code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags & _CODE_FLAGS
     names = code.co_names, code.co_varnames, code.co_freevars, code.co_cellvars
     steps, constants = _without_line(code) if "__firstlineno__" in code.co_names else (code.co_code, code.co_consts)
     layout = marshal.dumps((steps, getattr(code, "co_exceptiontable", b""), counts, names), _MARSHAL)
-    walk = Walk(lambda _ref: None)
-    digest = walk._ordered("code", [layout, constants])
-    lister = _Lister(walk.texts)
-    for constant in code.co_consts:  # Those of a long function are no table.
-        lister.add(constant)
-    return digest, walk.words.union(code.co_names), walk.texts
+    return Walk(lambda _ref: None)._ordered("code", [layout, constants])
 
 
 def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:
@@ -434,6 +337,13 @@ def _without_line(body: types.CodeType) -> tuple[bytes, tuple[Any, ...]]:
     # The line may share its place among the constants with an equal number, so those are listed by their use.
     operations = [(step.opname, None if step.opcode in dis.hasconst else step.arg) for step in kept]
     return marshal.dumps(operations, _MARSHAL), tuple(step.argval for step in kept if step.opcode in dis.hasconst)
+
+
+def _evaluated(hint: Any, attribute: str) -> Any:
+    """Return None for an attribute that names what only a type checker imports. No call can read that either."""
+    with contextlib.suppress(Exception):
+        return getattr(hint, attribute)
+    return None
 
 
 def _without_addresses(schema: dict[Any, Any]) -> dict[Any, Any]:

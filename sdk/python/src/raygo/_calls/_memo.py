@@ -1,134 +1,170 @@
-"""Describes the calls of a function with `memoize="VERSION"` to the peer: see MemoCall of sdk/ipc."""
+"""Describes the calls of a function with `memoize="VERSION"` to the peer: see MemoClass and MemoCall of sdk/ipc."""
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import inspect
 import os
+import pickle
 import sys
 import types
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
-from raygo._calls import _call, _fingerprint, _notices, _paths
-from raygo._calls._definitions import shown
+from raygo._calls import _call, _fingerprint, _inputs, _keys, _notices, _surroundings
 from raygo._calls._fingerprint import IncomparableError
-from raygo._calls._keys import Context, Key, of_arguments
 from raygo._calls._source import Code, Source
-from raygo._calls._surroundings import READS_VARIABLES, Reads, surroundings
-from raygo._env import _edits, _runtime_env
-from raygo._objects import _repeatable, _values
+from raygo._objects import _annotations, _cached, _repeatable, _values
 from raygo._objects._refs import ObjectRef, ids_in
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 
-_MAX_TEXT = 1000  # characters of a function's name or file; a longer one loses its beginning
-_IMPORTS_BY_NAME = ("import_module", "__import__", "resolve_name")
-_FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
-_MAX_PATHS = 256  # among a function's settings that workers try
-_MAX_MEMOS = 64  # that a function keeps for its sets of options. A full table is emptied.
-
-
-def memo_of(session: Session, source: Source, code: Code, options: Mapping[str, Any]) -> Memo:
-    """Describe a function, or reuse a description. A program may give each call a name or other options of its own."""
-    key = options["memoize"], repr(options.get("runtime_env"))
-    memo: Memo | None = source.memos.get(key)
-    if memo is None or memo.pickled is not code.pickled[0]:
-        if len(source.memos) >= _MAX_MEMOS:
-            source.memos.clear()
-        memo = source.memos[key] = Memo(session, source.name, code, options)
-    return memo
+_MAX_TEXT = 1000  # characters of a function's file; a longer one loses its beginning
+_MAX_FUNCTIONS = 64  # that a Source keeps for its sets of options. A full table is emptied.
+_MAX_SHAPES = 256  # of the calls that are known to fit the function in `inputs`
+_NO_OFFERS = bytes(9)  # the batch and the count
 
 
 class Memo:
-    """One version of a function, as it was pickled."""
+    """A function with a version, as it was pickled, and with its options."""
 
-    def __init__(self, session: Session, name: str, code: Code, options: Mapping[str, Any]) -> None:
+    def __init__(self, session: Session, source: Source, code: Code, options: Mapping[str, Any]) -> None:
+        inputs: Any = options.get("inputs")
+        self.pickled = code.pickled[0]
+        self._function = function = _function_of(session, source, code, options)
+        # The MemoClass.
+        self.definition = function.definition | {
+            _wire.MEMO_VERSION: options["memoize"].encode(errors="backslashreplace").decode(),
+            _wire.MEMO_DECLARED: inputs is not None,
+        }
+        # A worker may keep what it has read, so a function shares none with those that declare other inputs.
+        group = "undeclared" if inputs is None else source.origin if callable(inputs) or inputs else "none"
+        self.variables = {_cached.VARIABLE: group}
+
+        names = [] if callable(inputs) else _inputs.names(inputs or ())
+        self._prefix = function.digest + hashlib.sha256(_fingerprint.of_scalars(names)).digest()
+        encoded = b"".join(os.fsencode(_repeatable.path(name) or ".") + b"\0" for name in names)
+        self._ending = _wire.U32.pack(len(encoded)) + encoded + _NO_OFFERS
+
+    def describe(self, session: Session, args: tuple[Any, ...], kwargs: dict[str, Any]) -> _call.Description | None:
+        """Describe a call. Return None, with a warning, if a later run could not recognize it."""
+        function = self._function
+        if function.inputs is not None:
+            function.check_inputs(args, kwargs)
+        if not function.digest:
+            return None
+        refs = function.refs
+        if not kwargs and _values.SCALARS.issuperset(map(type, args)):
+            arguments = _fingerprint.of_scalars(args)
+        else:
+            keywords = kwargs if function.sees_order_of_keywords else dict(sorted(kwargs.items()))
+            walk = _keys.Arguments(session)
+            try:
+                arguments = b"?" + walk.whole((args, keywords))
+            except IncomparableError as error:
+                function.warn(f"of an argument: {error}")
+                return None
+            refs = [*refs, *walk.refs]
+        ids = _wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS
+        data = b"".join((hashlib.sha256(self._prefix + arguments).digest(), b"\0", ids, self._ending))
+        return _call.Description(_wire.SIZED.pack(_wire.ARG_INLINE, _wire.FORMAT_MEMO, len(data)) + data, refs)
+
+
+class _Function:
+    """The part of the key that all calls of a function share, even if each has a name or inputs of its own."""
+
+    def __init__(
+        self, session: Session, name: str, code: Code, own_env: Mapping[str, Any], inputs: Callable[..., Any] | None
+    ) -> None:
         self._name = name
         self._warned = False
+        self._shapes: set[object] = set()
         self.pickled = code.pickled[0]
-        # Workers get the function with the globals that it had when it was pickled, so those are compared.
-        walk = Key(session)
-        function = walk.unpickle_root(self.pickled)
-        texts = [options["memoize"], name[-_MAX_TEXT:], _source_of(session, function)[-_MAX_TEXT:]]
-        encoded = [text.encode(errors="backslashreplace") for text in texts]
-        self._head = session.job_id + b"".join(_wire.U32.pack(len(text)) + text for text in encoded)
-        flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
-        self._sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
-        # This is None if the function cannot be compared.
-        self._digest: bytes | None = None
-        self._refs: list[ObjectRef[Any]] = []
-        # The MemoClass of sdk/ipc.
+        self.inputs = inputs
+        self.digest = b""  # It stays empty if the function cannot be compared.
+        self.refs: list[ObjectRef[Any]] = []
         self.definition: dict[int, Any] = {}
-        try:
-            self._compare(session, walk, function, options)
-        except IncomparableError as error:
-            self._warn(str(error))
 
-    def _compare(self, session: Session, walk: Key, function: Any, options: Mapping[str, Any]) -> None:
-        if not session.reads_memo_notes:
-            raise IncomparableError("its peer does not compare files: upgrade it to raygo 0.7.0 or later")
-        whole = walk.whole(function)
-        own_env = options.get("runtime_env") or {}
-        variables = tuple(_edits.given_variables(own_env))
-        around = surroundings(walk, variables) | _environment(own_env)
-        around["Python's version"] = sys.implementation.cache_tag
-        self._digest = hashlib.sha256(whole + walk.whole(sorted(around.items()))).digest()
-        self._refs = list(walk.refs)
-        self._epoch, self._context = session.epoch, Context(variables, Reads.of(walk), self.pickled)
-        self._reads_variables = not walk.words.isdisjoint(READS_VARIABLES)
-        self._inert = _values.SCALARS - {str} if walk.evaluating else _values.SCALARS  # types that name no global
-        paths = sorted(text for text in walk.texts if _paths.is_likely(text) and not text.endswith(".py"))
-        if len(paths) > _MAX_PATHS:
-            paths = list(filter(os.path.isfile, paths))
-        if len(paths) > _MAX_PATHS:
-            self._digest = None
-            raise IncomparableError(f"its settings name over {_MAX_PATHS} files: pass each call its own")
-        paths += [file for file in walk.modules.values() if file.endswith(".py")]
-        has_unknown_import = walk.has_unknown_import or not walk.words.isdisjoint(_IMPORTS_BY_NAME)
+        # Workers get the function with the globals that it had when it was pickled, so those are compared.
+        walk = _keys.Key(session)
+        function = walk.unpickle(lambda: _values.unpickled(self.pickled)[0])
+        flags = getattr(getattr(function, "__code__", None), "co_flags", inspect.CO_VARKEYWORDS)
+        self.sees_order_of_keywords = bool(flags & inspect.CO_VARKEYWORDS)
+        pickled_inputs = self._pickle_inputs()
+        values = {name: function, "its option inputs": inputs} | _surroundings.environment(own_env)
+        try:
+            parts = {title: walk.digest(value) for title, value in sorted(values.items())}
+            whole = walk.whole(parts)
+        except IncomparableError as error:
+            self.warn(str(error))
+            return
+
+        packages, modules = _surroundings.packages(session.epoch), _surroundings.modules(session.epoch)
+        around = {"Python or an installed package": packages.encode()}
+        around |= {f"the source of {name}": module.source.encode() for name, module in modules.items()}
+        around |= {title: digest for module in modules.values() for title, digest in module.settings.items()}
+        self.digest = walk.digest([whole, around])
+        self.refs = list(walk.refs)
+        sources = {name: module.source for name, module in modules.items()}
+        source = _source_of(session, function)[-_MAX_TEXT:]
         self.definition = {
-            _wire.MEMO_PARTS: shown(walk.parts | {name: walk.digest(value) for name, value in around.items()}),
-            _wire.MEMO_PATHS: [_repeatable.path(path).encode(errors="replace") for path in paths],
-            _wire.MEMO_IMPORTS: has_unknown_import or any(map(_edits.may_be_outdated, walk.modules.values())),
+            _wire.MEMO_SOURCE: source.encode(errors="backslashreplace").decode(),
+            _wire.MEMO_PARTS: _shown(parts | walk.parts | around),
+            _wire.MEMO_PYTHON: pickle.dumps((packages, sources, pickled_inputs), 5),
         }
 
-    def _warn(self, why: str) -> None:
+    def _pickle_inputs(self) -> bytes:
+        if self.inputs is None:
+            return b""
+        try:
+            pickled, refs = _values.pickled(self.inputs)
+        except TypeError as error:
+            raise TypeError(f"the function in inputs of {self._name} cannot be pickled: {error}") from error
+        if refs:
+            raise TypeError(f"the function in inputs of {self._name} holds a ref: pass that as an argument")
+        return pickled
+
+    def check_inputs(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+        """Raise TypeError if the function in `inputs` cannot take these arguments."""
+        shape = len(args), *kwargs
+        if self.inputs is None or shape in self._shapes:
+            return
+        try:
+            with contextlib.suppress(ValueError):  # some built-in functions have no signature
+                _annotations.signature(self.inputs).bind(*args, **kwargs)
+        except TypeError as error:
+            raise TypeError(f"the function in inputs must take the arguments of {self._name}(): {error}") from None
+        if len(self._shapes) < _MAX_SHAPES:
+            self._shapes.add(shape)
+
+    def warn(self, why: str) -> None:
         if not self._warned:
             self._warned = True
             _notices.warn(f"a call of {self._name} is not cached, because {why}")
 
-    def describe(self, session: Session, args: tuple[Any, ...], kwargs: dict[str, Any]) -> _call.Description | None:
-        """Describe a call. Return None, with a warning, if a later run could not recognize it."""
-        if self._digest is None:
-            return None
-        refs = self._refs
-        if not kwargs and not self._reads_variables and self._inert.issuperset(map(type, args)):
-            arguments = _fingerprint.of_scalars(args)
-        else:
-            if self._epoch is not session.epoch:  # A notebook may have reloaded its modules.
-                self._epoch = session.epoch
-                self._context = Context(self._context.variables, self._context.reads, self.pickled)
-            keywords = kwargs if self._sees_order_of_keywords else dict(sorted(kwargs.items()))
-            try:
-                of_values, their_refs = of_arguments(session, self._context, (args, keywords))
-            except IncomparableError as error:
-                self._warn(f"of an argument: {error}")
-                return None
-            arguments, refs = b"?" + of_values, [*refs, *their_refs]
-        digest = hashlib.sha256(self._digest + arguments).digest()
-        for_older_peers = hashlib.sha256(session.job_id + digest).digest()
-        ids = _wire.id_list(ids_in(session, refs)) if refs else _wire.NO_IDS
-        data = b"".join((self._head, for_older_peers, b"\0", ids, digest, b"\0"))
-        return _call.Description(_wire.SIZED.pack(_wire.ARG_INLINE, _wire.FORMAT_MEMO, len(data)) + data, refs)
+
+def _function_of(session: Session, source: Source, code: Code, options: Mapping[str, Any]) -> _Function:
+    inputs = options["inputs"] if callable(options.get("inputs")) else None
+    own_env = options.get("runtime_env") or {}
+    key = id(inputs), repr(own_env)
+    function: _Function | None = source.memos.get(key)
+    if function is None or function.pickled is not code.pickled[0]:
+        if len(source.memos) >= _MAX_FUNCTIONS:
+            source.memos.clear()
+        function = source.memos[key] = _Function(session, source.name, code, own_env, inputs)
+    return function
 
 
-def _environment(own: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what counts of the job's runtime_env and of a function's `own`. Modules and files count by their use."""
-    of_job = _runtime_env.current()
-    found = {f"env_vars[{name!r}]": value for name, value in _edits.given_variables(own).items()}
-    fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job} | dict(own)
-    return found | {f"runtime_env[{name!r}]": value for name, value in fields.items() if name != "env_vars"}
+def _shown(parts: dict[str, bytes]) -> dict[str, str]:
+    """Join the parts that have one name, and those beyond the bound, and shorten their digests."""
+    joined: dict[str, set[bytes]] = {}
+    for name, digest in parts.items():
+        short = name.partition(" (")[0][-100:].encode(errors="replace").decode()
+        is_beyond = short not in joined and len(joined) >= _wire.MAX_MEMO_PARTS - 1
+        joined.setdefault("other code or settings" if is_beyond else short, set()).add(digest)
+    return {name: hashlib.sha256(b"".join(sorted(digests))).hexdigest()[:8] for name, digests in joined.items()}
 
 
 def _source_of(session: Session, function: Any) -> str:

@@ -7,7 +7,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, TypedDict
 
-from raygo._calls import _cluster, _groups, _notices, _strategies
+from raygo._calls import _cluster, _groups, _inputs, _notices, _strategies
 from raygo._env import _runtime_env
 from raygo._protocol import _wire
 
@@ -31,6 +31,7 @@ class SameResult(TypedDict, total=False):
     timeout: float | None
     priority: int | None
     memoize: bool | str | None
+    inputs: _inputs.Inputs | None
     scheduling_strategy: _strategies.SchedulingStrategyT
     label_selector: Mapping[str, str] | None
     fallback_strategy: Sequence[Mapping[str, Mapping[str, str]]] | None
@@ -96,6 +97,10 @@ def check(options: Mapping[str, Any], yields: bool) -> None:
     if abs(options.get("priority") or 0) >= 1 << 31:
         raise ValueError(f"priority must fit in 32 bits, got {options['priority']}")
     _check_memoize(options.get("memoize"))
+    if options.get("inputs") is not None:
+        _inputs.check(options["inputs"])
+        if options.get("memoize", True) is True:  # `options(memoize=False)` turns the cache off for some calls
+            raise ValueError('inputs is for cached results: give the function a version too, as in memoize="v1"')
     returns = options.get("num_returns")
     if options.get("memoize") and (returns not in (None, 1) or (yields and returns is None)):
         raise ValueError("memoize needs a function with one result: it is not for generators or num_returns")

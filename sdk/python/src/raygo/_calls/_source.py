@@ -55,7 +55,7 @@ class Source:
         self.variables: dict[str, str] = {}
         self.draws: _draws.Watch | None = _draws.Watch(self.name, function)
         self.cutter = _pieces.Cutter()
-        self.memos: dict[tuple[str, str], Any] = {}  # see `_memo.memo_of`
+        self.memos: dict[object, Any] = {}  # see `_memo._function_of`
         self._codes: dict[object, Code] = {}
 
     @functools.cached_property

@@ -1,94 +1,106 @@
-"""Finds what the code of a cached call reads from its process, such as environment variables."""
+"""Hashes what a cached function has around it in a worker: modules, packages and the runtime_env."""
 
 from __future__ import annotations
 
-import contextlib
-import hashlib
-import os
-import re
+import base64
+import functools
+import pathlib
+import pickle
 import sys
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from raygo._calls._definitions import Reach
-from raygo._calls._fingerprint import IncomparableError
-from raygo._env import _edits
-from raygo._objects._cached import UNSTEADY_VARIABLES
+from raygo._calls import _own_code
+from raygo._calls._fingerprint import IncomparableError, Walk
+from raygo._env import _digests, _runtime_env, _search
+from raygo._objects import _values
+from raygo._protocol._dicts import DICTS
 
-READS_VARIABLES = ("environ", "getenv", "expandvars")
-LISTS_SUBCLASSES = "__subclasses__"
-_VARIABLE_IN_TEXT = re.compile(r"\$\{?(\w+)")
-_FEW_SETS = 8  # of `at_names`. Each call looks into each, so more are joined.
-
-
-class Reads(NamedTuple):
-    """What the code of one walk finds by a text, and the texts that it has. Another walk may have the other half."""
-
-    words: set[str]
-    texts: set[str]
-    at_names: dict[int, frozenset[str]]
-    evaluating: dict[int, Mapping[str, Any]]
-    script_globals: set[tuple[int, str]]
-    sent_globals: set[tuple[int, str]]
-
-    @classmethod
-    def of(cls, walk: Reach) -> Reads:
-        variables = _VARIABLE_IN_TEXT.findall(" ".join(walk.texts))
-        texts = walk.texts.intersection(os.environ).union(f"${name}" for name in variables)
-        named = [*walk.others_at_names.values(), walk.at_names()]
-        if len(named) > _FEW_SETS:
-            named = [frozenset().union(*named)]
-        at_names = {id(names): names for names in named if names}
-        words = walk.words.intersection((*READS_VARIABLES, LISTS_SUBCLASSES, "pandas"))
-        return cls(words, texts, at_names, walk.evaluating, walk.script_globals, walk.sent_globals)
-
-    def add_to(self, walk: Reach) -> None:
-        walk.words |= self.words
-        walk.texts |= self.texts
-        walk.others_at_names |= self.at_names
-        walk.evaluating |= self.evaluating
-        walk.script_globals |= self.script_globals
-        walk.sent_globals |= self.sent_globals
+_FIELDS_OF_JOB = ("pip", "uv", "conda", "preload_modules", "shared_modules", "worker_process_setup_hook")
+# These variables differ between runs, and describe a job or a machine.
+_UNSTEADY = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_VISIBLE_DEVICES", "POOL_WORKER_ID")
+_CONTAINERS: tuple[type, ...] = (*DICTS, list, tuple, set, frozenset)
+_NOT_PLAIN = bytes(32)  # the digest of any other value
 
 
-def with_surroundings(walk: Reach, value: Any, variables: tuple[str, ...]) -> bytes:
-    whole = walk.whole(value)
-    around = surroundings(walk, variables)
-    return hashlib.sha256(whole + walk.digest(around) if around else whole).digest()
+class Module(NamedTuple):
+    """The digests of one of the user's modules."""
+
+    source: str
+    settings: dict[str, bytes]
 
 
-def surroundings(walk: Reach, variables: tuple[str, ...]) -> dict[str, Any]:
-    """Return what the code of a walk may read from its process. Workers inherit that, and have `variables` too."""
-    found: dict[str, Any] = {}
-    if variables and _edits.names_any(walk.modules.values(), variables):  # Such results depend on all modules.
-        found["whether its modules name env_vars"] = True
-    found |= variables_read(walk, os.environ)
-    if not walk.words.isdisjoint(("argv", "parse_args", "parse_known_args")):
-        found["the command line"] = sys.argv[1:]
-    if not walk.words.isdisjoint(("getcwd", "cwd")):
-        found["the working directory"] = os.getcwd()
-    return found | _edited_modules(walk.modules)
+class _Known:
+    """What is hashed only once in an epoch, which is a session or a notebook's cell."""
+
+    def __init__(self, _epoch: object) -> None:
+        self.packages = _digests.of_packages()
+        self.modules: dict[str, Module] = {}
 
 
-def variables_read(walk: Reach, environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment variables that the code of a walk may read by their names."""
-    if walk.words.isdisjoint(READS_VARIABLES):
-        return {}
-    spelled = walk.texts.union(*(_VARIABLE_IN_TEXT.findall(text) for text in walk.texts if "$" in text))
-    names = sorted(spelled.intersection(environment))
-    return {f"${name}": environment[name] for name in names if not name.startswith(UNSTEADY_VARIABLES)}
+_known_in = functools.lru_cache(1)(_Known)
 
 
-def _edited_modules(files: Mapping[str, str]) -> dict[str, bytes]:
-    """Hash the modules that are newer than this program. It may have imported one version, and its workers another.
+def packages(epoch: object) -> str:
+    """Hash the versions of Python and of the installed packages."""
+    return _known_in(epoch).packages
 
-    Raises IncomparableError for one that is newer than the job, since its workers may differ among themselves.
+
+def modules(epoch: object) -> dict[str, Module]:
+    """Hash the user's modules that this process has imported."""
+    known, walk = _known_in(epoch).modules, _Settings()
+    files = _search.own_modules(sorted(sys.modules.copy()))
+    for name, file in files.items():
+        if name not in known:
+            known[name] = Module(_digests.of_source(file), walk.of_module(name))
+    return {name: known[name] for name in files}
+
+
+def environment(own: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what counts of the job's runtime_env and of a function's `own`, by the names that messages use."""
+    of_job = _runtime_env.current()
+    variables = of_job.get("env_vars", {}) | own.get("env_vars", {})
+    found = {f"env_vars[{name!r}]": value for name, value in variables.items() if not name.startswith(_UNSTEADY)}
+    fields = {name: of_job[name] for name in _FIELDS_OF_JOB if name in of_job}
+    if hook := _runtime_env.inherited.get("hook", {}).get("code"):  # `of_job` has only its name
+        fields["worker_process_setup_hook"] = pickle.loads(base64.b64decode(hook))
+    return found | {
+        f"runtime_env[{name!r}]": value for name, value in (fields | dict(own)).items() if name != "env_vars"
+    }
+
+
+class _Settings(Walk):
+    """Hashes plain data: scalars, dates, paths, and the containers, namespaces and user's classes that hold them.
+
+    The source of a module does not show what it makes of variables, flags and files. Its settings do.
     """
-    if complaint := _edits.complaint(files.values()):
-        raise IncomparableError(complaint)
-    found = {}
-    for name, file in sorted(files.items()):
-        if _edits.may_be_outdated(file):
-            with contextlib.suppress(OSError), open(file, "rb") as source:
-                found[f"the file of {name}, edited during a run"] = hashlib.sha256(source.read()).digest()
-    return found
+
+    def __init__(self) -> None:
+        super().__init__(lambda _ref: None)
+        self._is_own = functools.cache(_own_code.is_own)
+
+    def of_module(self, module: str) -> dict[str, bytes]:
+        digests = {}
+        for name, value in sorted(_own_code.fields_of(sys.modules.get(module)).items()):
+            try:
+                digest = _NOT_PLAIN if name.endswith("__") else self.digest(value)
+            except IncomparableError:
+                continue
+            if digest != _NOT_PLAIN:
+                digests[f"{module}.{name}"] = digest
+        return digests
+
+    def _of_compound(self, value: Any) -> bytes:
+        cls = type(value)
+        if cls in _CONTAINERS:
+            return super()._of_compound(dict(value) if cls in DICTS else value)
+        if issubclass(cls, pathlib.PurePath):
+            return self._ordered("path", [str(value)])
+        if base := next((base for base in (*_CONTAINERS, *_values.SCALARS) if issubclass(cls, base)), None):
+            return self._of(base(value))
+        if issubclass(cls, type) and self._is_own(str(value.__module__)):
+            members = [member for member in vars(value).items() if _own_code.is_attribute(*member)]
+            return self._ordered("class", [value.__qualname__, *members])
+        if cls.__name__ in ("Namespace", "SimpleNamespace") or self._is_own(str(cls.__module__)):
+            return self._ordered("object", [cls, _own_code.fields_of(value)])
+        return _NOT_PLAIN

@@ -16,8 +16,6 @@ class Function(NamedTuple):
     retry_on: tuple[type[BaseException], ...]
     # Whether the function has num_returns="dynamic".
     dynamic: bool
-    # In a worker of a job that caches results: the files that its globals have opened while they were unpickled.
-    files: Any = None
 
 
 class Definition:

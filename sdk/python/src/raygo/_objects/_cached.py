@@ -8,12 +8,13 @@ an ID: see `_class_names`.
 from __future__ import annotations
 
 import io
-import os
 import pickle
 import sys
+import types
 from typing import Any
 
 from raygo._objects import _class_names, _reducers, _values
+from raygo._objects._refs import ObjectRef
 
 _HEAP_TYPE = 1 << 9  # in the __flags__ of a class that was made at run time
 _MARK = b"cached"  # follows the pickle of a cached result
@@ -21,12 +22,10 @@ _MAX_SCANNED = 100 << 10  # bytes of a pickle
 _UNSTEADY_OPCODES = ("ADDITEMS", "FROZENSET")
 _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 
-# These variables differ between runs, and describe a job or a machine.
-UNSTEADY_VARIABLES = ("RAY_JOB_", "RAYGO_", "RAY_RUNTIME_ENV_", "TMPDIR", "CUDA_VISIBLE_DEVICES", "POOL_WORKER_ID")
-# A worker with this variable notes the files that any task reads, since a cached call may use what that has loaded.
-WATCH_FILES = "RAYGO_WATCH_FILES"
-# What this process adds to the variables of its tasks. It has WATCH_FILES once a function with a version is defined.
-variables = {WATCH_FILES: "1"} if WATCH_FILES in os.environ else {}
+# CachedVariable of sdk/ipc.
+VARIABLE = "RAYGO_CACHED"
+# The paths in the values that `encode` has met. Its reader empties this.
+paths: list[str] = []
 # A class of another process that `encode` has met, and that no later run could find. Its reader empties this.
 unnamed: list[str] = []
 
@@ -42,8 +41,39 @@ def _is_made_by_call(cls: type) -> bool:
     return "<locals>" in name and " as " not in name
 
 
-class _Pickler(_values.Pickler):
+def is_path_class(cls: object) -> bool:
+    """Say whether something is `Path` or a class like it. Workers start faster without importing that."""
+    return isinstance(cls, type) and issubclass(cls, getattr(sys.modules.get("pathlib"), "PurePath", ()))
+
+
+def paths_in(value: Any) -> list[str]:
+    """List the `Path` objects in a value, at any depth, but not those that only its functions and classes have."""
+    finder = _PathFinder()
+    _values.dump(finder, value)
+    return sorted(finder.found)
+
+
+class _PathFinder(_values.Pickler):
+    """Visits all that a pickle would have, and writes nothing."""
+
+    def __init__(self) -> None:
+        super().__init__(types.SimpleNamespace(write=id), 5, lambda _buffer: None)
+        self.found: set[str] = set()
+
     def reducer_override(self, value: Any) -> Any:
+        if is_path_class(type(value)):
+            self.found.add(str(value))
+        elif value is tuple or not issubclass(type(value), (type, types.FunctionType, ObjectRef)):
+            return super().reducer_override(value)
+        return tuple, ()
+
+
+class _Pickler(_values.Pickler):
+    has_path = False
+
+    def reducer_override(self, value: Any) -> Any:
+        if is_path_class(value):
+            self.has_path = True
         reduced = super().reducer_override(value)
         if not isinstance(value, type) or reduced is NotImplemented or len(reduced) < 6:
             return reduced
@@ -63,7 +93,10 @@ def encode(value: Any) -> _values.Encoded:
         return _values.encode(value)
     file = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []
-    refs = _values.dump(_Pickler(file, 5, buffers.append), value)
+    pickler = _Pickler(file, 5, buffers.append)
+    refs = _values.dump(pickler, value)
+    if pickler.has_path:
+        paths.extend(paths_in(value))
     data = file.getvalue() + _MARK
     if not buffers:
         return _values.PICKLE, [data], len(data), refs

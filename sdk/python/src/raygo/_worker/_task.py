@@ -9,7 +9,7 @@ import struct
 import sys
 import threading
 import weakref
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from itertools import islice
 from time import monotonic_ns
 from typing import Any
@@ -63,8 +63,6 @@ class Class(Definition):
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
         # The MemoClass of sdk/ipc, if the results are cached on disk.
         self.memo: dict[int, Any] | None = None if replay else definition.get(_wire.CLASS_MEMO)
-        # Whether the files that its calls open are noted.
-        self.is_watched = self.memo is not None or _cached.WATCH_FILES in self.options.get(_wire.ENV, ())
         # Whether `_check_compared_refs` has seen one of its calls.
         self.checked_refs = False
         # How to convert arguments and results if the caller is Go code. It is None if the caller is Python.
@@ -98,13 +96,9 @@ class Task(Attempt):
     interruptible = False
     # The description of a call whose result will be cached on disk, and empty for any other: see `_calls/_memo`.
     _memo = b""
-    # For such a call: the frame that precedes its Result, its parsed arguments until they are loaded, and what notes
-    # the classes in the values of its refs.
+    # For such a call: the frame that precedes its Result, and its parsed arguments until they are loaded.
     _note = b""
     _parsed: tuple[list[Any], dict[bytes, Value]] | None = None
-    _loading_refs: contextlib.AbstractContextManager[None] = contextlib.nullcontext()
-    _files_so_far: Callable[[], object] | None = None
-    _ref_slots: Container[int | str] = ()  # the positions and keywords of a cached call's arguments that are refs
     begun = False  # the function was called
     is_constructed = False  # it is a constructor that has made its actor
     # Whether the attempt was cancelled because its timeout ran out.
@@ -185,34 +179,22 @@ class Task(Attempt):
         return timer
 
     def _call(self) -> None:
-        if self.cls.is_watched:
-            self._call_watched()
+        if self.cls.memo is not None:
+            self._call_cached(self.cls.memo)
             return
         function, args, kwargs = self._begin()
         self._return(function, function.call(*args, **kwargs))
 
-    def _call_watched(self) -> None:
+    def _call_cached(self, memo_class: dict[int, Any]) -> None:
         from raygo._worker._cache._call import Call  # other workers start faster without it
 
-        call = Call(self.cls.memo)
-        self._files_so_far = call.files_so_far
-        if self.cls.memo is not None:
-            self._parsed = self._parse()
-            if digest := call.confirm(self._memo):
-                self._parsed = None
-                self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
-                return
-            self._loading_refs = call.use
-        function, args, kwargs = call.load(self._begin, self.cls.signature not in self._functions.by_signature)
-        if function.files and self.cls.memo is not None:
-            call.use.add_files(function.files)
-        if self.cls.go:  # Its caller cannot compare its code.
-            call.use.code.add(f"{function.call.__module__}:{getattr(function.call, '__qualname__', '')}")
-        given = [enumerate(args), kwargs.items()] if self._memo else []
-        by_value = [[None if slot in self._ref_slots else value for slot, value in each] for each in given]
-        call.run(function.call, args, kwargs, by_value, lambda result: self._return(function, result))
-        if self._memo:
-            self._note = call.note(self.id)
+        self._parsed = self._parse()
+        call = Call(memo_class, self._memo, self._begin)
+        if digest := call.confirm():
+            self._parsed = None
+            self._outcomes.append(_INLINE.pack(0, INLINE, _wire.FORMAT_MEMO, len(digest)) + digest + NO_IDS)
+        else:
+            self._note = _wire.frame(_wire.MEMO_NOTE, self.id + call.run(self._return))
 
     def _begin(self) -> tuple[Function, Any, Any]:
         """Return the function, its positional arguments and its keywords."""
@@ -250,10 +232,8 @@ class Task(Attempt):
             kept = self._worker.arena.budget_used()
             args, kwargs, slots = self._load_by_value(given, values, in_place=kept < _UNSHARED_VIEWS)
             if slots:
-                self._ref_slots = frozenset(slots) if self._memo else ()
                 refs = given[1][: len(slots)]  # a memoized call also waits for the refs inside its arguments
-                with self._loading_refs:
-                    loaded = self._load(refs, values, in_place=kept < 1)
+                loaded = self._load(refs, values, in_place=kept < 1)
                 for slot, value in zip(slots, loaded, strict=True):
                     (args if isinstance(slot, int) else kwargs)[slot] = value
         else:
@@ -350,8 +330,6 @@ class Task(Attempt):
             self.unloadable = error
             what = f"class {cls.function.partition('.')[0]}" if cls.constructs else f"function {cls.function}"
             raise RuntimeError(f"a worker could not load the {what}: {error!r}") from error
-        if self._files_so_far:
-            function = function._replace(files=self._files_so_far())
         if len(sys.modules) != modules:
             self._worker.keep_process_state()
         if cls.go:

@@ -373,18 +373,13 @@ def _vanish() -> NoReturn:
     os._exit(1)
 
 
-def _enter_environment(start_file: str, start: dict[str, Any]) -> None:
-    """In a job that caches results, this notes what the preloaded modules and the hook read."""
-    _runtime_env.enter(start)
-    runs_code = start["env"].get("hook") or _runtime_env.current().get("preload_modules")
-    if not runs_code or _cached.WATCH_FILES not in os.environ:
-        _runtime_env.begin_worker(start)
-        return
-    from raygo._worker._cache import _setup  # other workers start faster without it
+def _enter_environment(start: dict[str, Any]) -> None:
+    """A worker of cached functions also notes what the preloaded modules and the hook read."""
+    if _cached.VARIABLE in os.environ:
+        from raygo._worker._cache import _reads  # other workers start faster without it
 
-    _parent.announce(start_file, "")  # it also tells where the job's folder is
-    with _setup.watching():
-        _runtime_env.begin_worker(start)
+        _reads.watch()
+    _runtime_env.begin_worker(start)
 
 
 def _keep_freed_memory() -> None:
@@ -423,7 +418,7 @@ def _set_up(start_file: str, start: dict[str, Any]) -> Worker:
     pid = os.getpid()
     begin_job = _session._begin
     _session.begin_with(lambda: _register(sock, start_file) if os.getpid() == pid else begin_job())
-    _enter_environment(start_file, start)
+    _enter_environment(start)
     _session.begin_with(begin_job)
     del os.environ["RAYGO_WORKER_FD"]
     _keep_freed_memory()

@@ -10,11 +10,11 @@ import time
 from collections.abc import Iterator
 
 from raygo._env import _runtime_env, _search
-from raygo._worker._cache import _audit, _conditions, _setup
+from raygo._worker._cache import _reads
 
 # The user's modules that the import has brought, with their files, and what it has read, as it was then.
 _own: dict[str, str] = {}
-_versions: dict[str, _conditions.Version] = {}
+_versions: dict[str, _reads.Version] = {}
 _listings: dict[str, set[str]] = {}
 _is_imported = False
 # Whether a task may have seen the modules. They then stay as they are, like any others of a worker.
@@ -22,26 +22,26 @@ _is_used = False
 
 
 def load() -> None:
-    """Import the modules. Cached results depend on the files that they read, as if each call had read those."""
+    """Import the modules, and note the files that they read."""
     global _is_imported
     names = _runtime_env.current()["shared_modules"]
     before, began = set(sys.modules), time.time_ns()
-    with _setup.watching() as use:
+    with _reads.watching() as use:
         for name in names:
             importlib.import_module(name)
-    _versions.update(use.inputs())
+    _versions.update({path: _reads.versions.get(path) for path in use.read - use.written})
     _listings.update({folder: _names_in(folder) for folder in use.listed})
     _own.update(_search.own_modules(sys.modules.keys() - before))
     for file in _own.values():
-        version = _conditions.version(file)
-        was_edited = version and began < version[1] <= time.time_ns() and _audit.is_users_file(file)
+        version = _reads.version(file)
+        was_edited = version and began < version[1] <= time.time_ns() and _reads.is_users_file(file)
         _versions[file] = None if was_edited and file not in use.written else version
     _is_imported = True
 
 
 def watch(path: str) -> None:
     """Have `changed_file` look at one more file."""
-    _versions.setdefault(path, _conditions.version(path))
+    _versions.setdefault(path, _reads.version(path))
 
 
 def _names_in(folder: str) -> set[str]:
@@ -53,7 +53,7 @@ def _names_in(folder: str) -> set[str]:
 
 def changed_file() -> str:
     """Name a file or folder that has changed since the import, or return ""."""
-    changed = [path for path, version in _versions.items() if _conditions.version(path) != version]
+    changed = [path for path, version in _versions.items() if _reads.version(path) != version]
     changed += [folder for folder, names in _listings.items() if _names_in(folder) != names]
     return changed[0] if changed else ""
 

@@ -20,7 +20,7 @@ from typing import Any, NoReturn
 
 from raygo._platform import _linux
 from raygo._worker import _streams
-from raygo._worker._cache import _audit
+from raygo._worker._cache import _reads
 from raygo._worker._shared import _modules
 from raygo._worker._shared._cleanups import Cleanups
 from raygo._worker._shared._seeds import Seeds
@@ -56,7 +56,7 @@ class Server:
             refuse("they change the state of a random generator. Do that in a task or a constructor")
         self._readers = [number for number in opened if _is_reader(number)]
         for path, permissions in _linux.mapped_files():  # native code opens weights without an audit event
-            if permissions != "rw-s" and _audit.is_users_file(path):
+            if permissions != "rw-s" and _reads.is_users_file(path):
                 _modules.watch(path)
 
     def is_stale(self) -> bool:

@@ -1,0 +1,160 @@
+"""Describes one input of a cached call: a file, a folder or a glob.
+
+A look at many files takes milliseconds, so calls share one where that cannot give a wrong result:
+
+- The calls of one batch (see MemoCall of sdk/ipc) confirm their offers with one look.
+- A burst of quick calls stores its results with one look. They get the stamp `untouched`, which no input has again
+  once it has changed. So if that look is out of date, those results are never reused.
+"""
+
+from __future__ import annotations
+
+import functools
+import glob
+import hashlib
+import json
+import marshal
+import os
+import stat
+import time
+from collections.abc import Container
+
+from raygo._calls._fingerprint import IncomparableError
+from raygo._env import _digests, _parent
+from raygo._worker._cache import _reads
+from raygo._worker._cache._reads import MAX_FILES, Version
+
+_MAX_READ = 16 << 20  # bytes of an input that counts by content. A larger one counts by its files' sizes and times.
+_SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
+_MANY = 64  # files, from which calls share a look
+_BURST = 20  # A look serves quick calls for so many times as long as it has taken.
+_MAX_SHARED, _MAX_CONTENTS = 16, 10_000  # A full table is emptied.
+_MARSHAL = 2  # the last version of the format that does not note which objects are shared
+
+_batch = 0
+# The latest looks at many files, all taken since the first call of `_batch` arrived.
+_shared: dict[str, Look] = {}
+# The digests of contents by those of sizes and times, so that unchanged files are read only once.
+_contents: dict[str, str] = {}
+# The inputs that were found to have too many files.
+_too_large: set[str] = set()
+
+
+class Look:
+    """An input as it is at one moment. Raises IncomparableError or OSError."""
+
+    def __init__(self, path: str) -> None:
+        began, now = time.monotonic(), time.time_ns()
+        self.path = path
+        self.files: dict[str, tuple[int, int, int, int]] = {}
+        self._others: dict[str, int] = {}  # folders and devices, with the times of their last changes
+        self._list()
+
+        names = _without_job("\0".join([path, *self.files, "", *self._others]))
+        versions = marshal.dumps(list(self.files.values()), _MARSHAL)
+        by_times = _digests.short(names + versions)
+        # The two stamps. `content` is equal for equal copies of a small input.
+        self.content = by_times
+        if sum(version[0] for version in self.files.values()) <= _MAX_READ:
+            is_settled = all(now - version[2] > _SETTLED for version in self.files.values())
+            self.content = _content(by_times, names, self.files, is_settled)
+        self.untouched = _digests.short(f"{by_times} {self.content} {[*self._others.values()]}".encode())
+
+        # The files that have changed since this worker read them.
+        self.outdated = [file for file, version in self.files.items() if _reads.versions.get(file, version) != version]
+        self.took = time.monotonic() - began
+        self.burst_ends = 0.0  # by monotonic()
+        if len(self.files) >= _MANY:
+            if len(_shared) >= _MAX_SHARED:
+                _shared.clear()
+            _shared[path] = self
+
+    def _list(self) -> None:
+        waiting, entered = _matches(self.path), set()
+        for path in waiting:
+            if len(waiting) > MAX_FILES or self.path in _too_large:
+                if len(_too_large) < _MAX_SHARED:
+                    _too_large.add(self.path)
+                raise IncomparableError(f"its input {self.path} has over {MAX_FILES:,} files")
+            try:
+                info = os.stat(path)
+            except (FileNotFoundError, NotADirectoryError):
+                continue
+            if version := _reads.version_in(info):
+                self.files[path] = version
+                continue
+            self._others[path] = info.st_ctime_ns
+            if stat.S_ISDIR(info.st_mode) and (info.st_dev, info.st_ino) not in entered:  # links may form a cycle
+                entered.add((info.st_dev, info.st_ino))
+                waiting += [f"{path}/{name}" for name in sorted(os.listdir(path)) if name != "__pycache__"]
+
+    @functools.cached_property
+    def versions(self) -> Container[Version]:
+        """These tell its files under other paths too."""
+        return set(self.files.values())
+
+
+def begin_batch(batch: int) -> None:
+    """Note that a call with offers has arrived."""
+    global _batch
+    if batch != _batch:
+        _batch = batch
+        _shared.clear()
+
+
+def for_offer(path: str) -> Look:
+    """Look at an input to confirm an offer of the current batch."""
+    return _shared.get(path) or Look(path)
+
+
+def before_call(path: str) -> Look:
+    """Look at an input before its call runs."""
+    look = _shared.get(path)
+    return look if look and time.monotonic() < look.burst_ends else Look(path)
+
+
+def after_call(before: Look) -> Look:
+    """Look at it again. The answer is `before` if the call is part of a burst."""
+    if time.monotonic() < before.burst_ends:
+        return before
+    look = Look(before.path)
+    look.burst_ends = time.monotonic() + _BURST * look.took if len(look.files) >= _MANY else 0
+    return look
+
+
+def _matches(path: str) -> list[str]:
+    if not glob.has_magic(path) or os.path.lexists(path):
+        return [path]
+    folder = os.path.dirname(path)
+    while not os.path.lexists(folder):  # The name of one that exists is no pattern.
+        folder = os.path.dirname(folder)
+    matches = glob.glob(path[len(folder) :].lstrip("/"), root_dir=folder, recursive=True)
+    return sorted(os.path.join(folder, match.rstrip("/")) for match in matches if "__pycache__" not in match)
+
+
+def _content(key: str, names: bytes, files: dict[str, tuple[int, int, int, int]], is_settled: bool) -> str:
+    if key in _contents:
+        return _contents[key]
+    digest = hashlib.sha256(names)
+    for path, version in files.items():
+        with open(path, "rb", buffering=0) as file:
+            digest.update(hashlib.sha256(file.read(version[0] + 1)).digest())
+    content = _digests.short(digest.digest())
+    if is_settled:
+        if len(_contents) >= _MAX_CONTENTS:
+            _contents.clear()
+        _contents[key] = content
+    return content
+
+
+def _without_job(paths: str) -> bytes:
+    """The folder in which a peer keeps a job's files has another path in each job, and at each peer."""
+    for folder in _spellings_of_job_folder():
+        paths = paths.replace(folder, "<job>/")
+    return os.fsencode(paths)
+
+
+@functools.cache
+def _spellings_of_job_folder() -> tuple[str, ...]:
+    folder = os.path.dirname(_parent.Worker(**json.loads(os.environ[_parent.VARIABLE])).start)
+    return tuple(sorted({f"{folder}/", f"{os.path.realpath(folder)}/"}, key=len, reverse=True))
