@@ -71,8 +71,8 @@ type MemoCall struct {
 	// Offers has the conditions of cached results. If those of one hold, the worker does not call the function. It
 	// returns their SHA-256 digest, as an inline value of FormatMemo.
 	Offers [][]byte
-	// Batch is equal for calls that were all ready to run before the first of them was placed. So one look at a file
-	// may confirm the offers of all.
+	// Batch is when the owner made the offers, in Unix nanoseconds of its clock. The call was ready to run by then, so
+	// any later look at its inputs may confirm one.
 	Batch uint64
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -262,7 +261,7 @@ func (c *Cache) otherPeers() (ids []string) {
 
 // conclude answers the lookups of a batch, or begins to load their results. The loop is held.
 func (c *Cache) conclude(batch []*lookup) {
-	number := rand.Uint64()
+	now := uint64(time.Now().UnixNano())
 	var done []*lookup
 	for _, l := range batch {
 		if l.answer.Value.Kind == msg.None && len(l.holders) > 0 {
@@ -271,7 +270,7 @@ func (c *Cache) conclude(batch []*lookup) {
 		}
 		if !l.isFound() && len(l.offers) > 0 {
 			args, _ := ipc.ParseArgs(l.args.Raw) // they were parsed before
-			l.described.Offers, l.described.Batch = l.offers, number
+			l.described.Offers, l.described.Batch = l.offers, now
 			l.answer.Args = l.described.ReplaceIn(&args)
 		}
 		done = append(done, l)

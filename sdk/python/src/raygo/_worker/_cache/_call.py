@@ -82,7 +82,6 @@ class Call:
     def confirm(self) -> bytes:
         """Return the digest of an offer whose conditions hold, or no bytes."""
         for offer in self._offers:
-            _looks.begin_batch(self._batch)
             self._changed = self._changed_in(_Conditions(*json.loads(zlib.decompress(offer))))
             if not self._changed:
                 return hashlib.sha256(offer).digest()
@@ -145,13 +144,16 @@ class Call:
         names = [*self._declared, *arguments, *conditions.others]
         if len(names) != len(conditions.stamps):
             return "the list of its inputs"
+        looks = []
         for name, stamp in zip(names, conditions.stamps, strict=True):
             try:
-                look = _looks.for_offer(self._path(name))
+                looks.append(look := _looks.for_offer(self._path(name), self._batch / 1e9))
             except (IncomparableError, OSError):
                 return name
             if stamp not in (look.content, look.untouched):
                 return name
+        if self._loaded:  # The function in `inputs` may have read some of them.
+            self._note_undeclared(_reads.take(), looks)
         return ""
 
     def _describe(self, before: list[Look], use: _reads.Use) -> bytes:

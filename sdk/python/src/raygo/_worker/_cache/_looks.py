@@ -2,7 +2,7 @@
 
 A look at many files takes milliseconds, so calls share one where that cannot give a wrong result:
 
-- The calls of one batch (see MemoCall of sdk/ipc) confirm their offers with one look.
+- A look confirms the offers of all calls that were ready to run when it began.
 - A burst of quick calls stores its results with one look. They get the stamp `untouched`, which no input has again
   once it has changed. So if that look is out of date, those results are never reused.
 """
@@ -28,11 +28,15 @@ _MAX_READ = 16 << 20  # bytes of an input that counts by content. A larger one c
 _SETTLED = 2e9  # nanoseconds after its last change from which another change surely gives a file another time
 _MANY = 64  # files, from which calls share a look
 _BURST = 20  # A look serves quick calls for so many times as long as it has taken.
+# Two clocks differ by less than _DRIFT after _HORIZON, both in seconds. A job takes longer to change its owner.
+_HORIZON, _DRIFT = 3.0, 0.001
 _MAX_SHARED, _MAX_CONTENTS = 16, 10_000  # A full table is emptied.
 _MARSHAL = 2  # the last version of the format that does not note which objects are shared
 
-_batch = 0
-# The latest looks at many files, all taken since the first call of `_batch` arrived.
+# The owner's clock is at least so many seconds ahead of monotonic(), since a call arrives after it was ready.
+_owner_ahead = 0.0
+_owner_ahead_expires = 0.0  # by monotonic()
+# The latest looks at many files.
 _shared: dict[str, Look] = {}
 # The digests of contents by those of sizes and times, so that unchanged files are read only once.
 _contents: dict[str, str] = {}
@@ -44,7 +48,7 @@ class Look:
     """An input as it is at one moment. Raises IncomparableError or OSError."""
 
     def __init__(self, path: str) -> None:
-        began, now = time.monotonic(), time.time_ns()
+        self.began, now = time.monotonic(), time.time_ns()
         self.path = path
         self.files: dict[str, tuple[int, int, int, int]] = {}
         self._others: dict[str, int] = {}  # folders and devices, with the times of their last changes
@@ -62,7 +66,7 @@ class Look:
 
         # The files that have changed since this worker read them.
         self.outdated = [file for file, version in self.files.items() if _reads.versions.get(file, version) != version]
-        self.took = time.monotonic() - began
+        self.took = time.monotonic() - self.began
         self.burst_ends = 0.0  # by monotonic()
         if len(self.files) >= _MANY:
             if len(_shared) >= _MAX_SHARED:
@@ -94,17 +98,15 @@ class Look:
         return set(self.files.values())
 
 
-def begin_batch(batch: int) -> None:
-    """Note that a call with offers has arrived."""
-    global _batch
-    if batch != _batch:
-        _batch = batch
-        _shared.clear()
-
-
-def for_offer(path: str) -> Look:
-    """Look at an input to confirm an offer of the current batch."""
-    return _shared.get(path) or Look(path)
+def for_offer(path: str, ready: float) -> Look:
+    """Look at an input to confirm the offer of a call that was ready to run at that second of its owner's clock."""
+    global _owner_ahead, _owner_ahead_expires
+    now = time.monotonic()
+    if now > _owner_ahead_expires:
+        _owner_ahead, _owner_ahead_expires = ready - now, now + _HORIZON
+    _owner_ahead = max(_owner_ahead, ready - now)
+    look = _shared.get(path)
+    return look if look and now - look.began < _HORIZON and look.began + _owner_ahead > ready + _DRIFT else Look(path)
 
 
 def before_call(path: str) -> Look:
