@@ -26,9 +26,10 @@ import (
 // twice. Otherwise it is saved that often, and when its peer drains. Either way a call that a crash has
 // interrupted is sent again, so its effects outside the actor can happen twice.
 //
-// If a state has no method AfterRestore, a running goroutine or a changed environment or folder gives
-// a warning. So does an unexported field of plain data that JSON, gob or CBOR has skipped, unless it
-// is tagged raygo:"-".
+// A checkpoint is whole, or the call fails. So it fails if the actor has started a goroutine, has changed its
+// environment or its folder, or has an unexported field that JSON, gob or CBOR skips and that is not tagged
+// raygo:"-". A state with AfterRestore has promised to rebuild all that. With an interval, calls fail for as long as
+// checkpoints do, although they run.
 func Checkpoint(every time.Duration) Option {
 	return actorOption("Checkpoint", func(s *settings) error {
 		if every < 0 {
@@ -104,17 +105,18 @@ const (
 )
 
 // pauseWait is how long a concurrent actor first holds new calls back, for the running ones to end.
-// The checkpoint before a handover waits lastPauseWait longer, because it has few tries.
+// The checkpoint before a handover waits longPauseWait longer, because it has few tries. So does one that follows a
+// try in vain.
 const (
 	pauseWait     = time.Second
-	lastPauseWait = 9 * time.Second
+	longPauseWait = 9 * time.Second
 )
 
 // saver is what a worker needs to save its actor's state: see sdk/ipc/checkpoint.go. Its fields
 // that are not atomic are written only by the task goroutine.
 type saver struct {
 	state savable
-	// watch finds what a restore would lose. It is nil after a restore, when the user has been told.
+	// watch finds what a restore would lose. It is nil if the state has AfterRestore.
 	watch *unsaved.Watch
 	// eachCall says that the state is saved with the result of each call, and not at intervals.
 	eachCall bool
@@ -131,6 +133,43 @@ type saver struct {
 	extraWait time.Duration
 	// notBefore is when the next checkpoint may hold calls back, after one has done so in vain. s.mu guards it.
 	notBefore time.Time
+	// waitedInVain says that the running calls have kept the latest checkpoint from being saved.
+	waitedInVain bool
+	// failure is nil unless the latest periodic checkpoint has failed. Calls then fail too, so that no crash loses more
+	// than the interval unnoticed.
+	failure atomic.Pointer[failedCheckpoint]
+	// called has the methods that have run, in an actor that runs one call at a time.
+	called map[*function]bool
+}
+
+type failedCheckpoint struct {
+	err   error
+	since time.Time
+}
+
+// noteOutcome records how an attempt to save the state has ended.
+func (s *saver) noteOutcome(err error) {
+	if err == nil {
+		s.failure.Store(nil)
+		return
+	}
+	failure := &failedCheckpoint{err, time.Now()}
+	if earlier := s.failure.Load(); earlier != nil {
+		failure.since = earlier.since
+	}
+	s.failure.Store(failure)
+}
+
+// resumeCheckpoints notes that the cause of a failure is gone, and makes up for the checkpoint.
+func (w *worker) resumeCheckpoints() {
+	saver := w.actor.saver
+	saver.waitedInVain = false
+	if saver.failure.Swap(nil) != nil {
+		w.s.mu.Lock()
+		defer w.s.mu.Unlock()
+		saver.notBefore = time.Time{}
+		saver.asked.CompareAndSwap(0, shared.AskCheckpoint)
+	}
 }
 
 // checkpointDue reports whether the peer has asked the worker's actor for a checkpoint.
@@ -192,10 +231,35 @@ func (w *worker) unmarshal(state savable, b []byte) error {
 	return state.UnmarshalBinary(b)
 }
 
-// watchUnsaved notes how the process is before the constructor runs. A simulation has many actors in one.
+// watchUnsaved notes how the process is before the actor changes it. A simulation has many actors in one.
 func (w *worker) watchUnsaved(state reflect.Type) {
-	setsItselfUp := state.Implements(reflect.TypeFor[restorable]())
-	w.actor.saver.watch = unsaved.New(state, w.hosted == nil && !setsItselfUp)
+	if !state.Implements(reflect.TypeFor[restorable]()) {
+		w.actor.saver.watch = unsaved.New(state, w.hosted == nil, func(b []byte) any { return w.loadAnother(state, b) })
+	}
+}
+
+// loadAnother loads a checkpoint into a further state of a pointer type. It returns nil if that fails.
+func (w *worker) loadAnother(t reflect.Type, b []byte) savable {
+	defer func() { _ = recover() }() // It may count on a field that a check has left out.
+	other, _ := reflect.New(t.Elem()).Interface().(savable)
+	if w.unmarshal(other, b) != nil {
+		return nil
+	}
+	return other
+}
+
+// marshalWhole is marshal for the actor's state, which fails if a restore would lose something.
+func (w *worker) marshalWhole() (b []byte, refs []*handle, err error) {
+	saver := w.actor.saver
+	b, refs, err = w.marshal(saver.state)
+	if saver.watch != nil && err == nil {
+		err = saver.watch.Check(saver.state, b)
+	}
+	return b, refs, err
+}
+
+func (w *worker) cannotSave(err error) error {
+	return fmt.Errorf("no checkpoint of %s can be saved: %w", w.actor.task.class.class.Options.Actor.Class, err)
 }
 
 // checkpoint encodes the actor's state as an outcome. If that fails, the outcome holds the failure.
@@ -204,12 +268,7 @@ func (w *worker) watchUnsaved(state reflect.Type) {
 func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	creation := w.actor.task
 	out.Index = shared.CheckpointIndex
-	b, refs, err := w.marshal(w.actor.saver.state)
-	if watch := w.actor.saver.watch; watch != nil && err == nil {
-		for _, warning := range watch.Check(b) {
-			fmt.Fprintf(os.Stderr, "raygo: warning: checkpoints of %s: %s\n", creation.class.f.state, warning)
-		}
-	}
+	b, refs, err := w.marshalWhole()
 	for _, h := range refs {
 		out.Nested = append(out.Nested, h.e.id)
 	}
@@ -218,7 +277,7 @@ func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 		stored.h, err = creation.scope.putBytes(creation.ctx, ipc.FormatRaw, b, out.Nested)
 	}
 	if err != nil {
-		err = fmt.Errorf("save the state of actor %s: %w", creation.class.class.Options.Actor.Class, err)
+		err = w.cannotSave(err)
 		failure := ipc.Marshal(creation.failure(shared.CodeApp, err.Error()))
 		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: shared.CodeApp, Bytes: failure}, nil
 		return out, stored, err
@@ -244,8 +303,34 @@ func (out *outbound) addCheckpoint() (stored Ref[[]byte]) {
 		out.res.Outcomes = append(out.res.Outcomes, state)
 	default:
 		r.actor.saver.changed.Store(true)
+		if err := r.w.checkSavable(r); err != nil && out.res.Status == ipc.StatusOK {
+			out.fail(r.failure(shared.CodeApp, "the call has run, but "+err.Error()))
+		}
 	}
 	return stored
+}
+
+// checkSavable returns why the changes of a call that has just ended will be in no periodic checkpoint, or nil.
+func (w *worker) checkSavable(r *running) error {
+	saver := r.actor.saver
+	failure := saver.failure.Load()
+	if r.actor.slots != nil { // Other calls may be changing the state, so only a checkpoint can tell.
+		if failure == nil || r.start.Before(failure.since) {
+			return nil
+		}
+		saver.asked.CompareAndSwap(0, shared.AskCheckpoint)
+		return failure.err
+	}
+	if failure == nil && saver.called[r.class.f] {
+		return nil
+	}
+	saver.called[r.class.f] = true
+	if _, _, err := w.marshalWhole(); err != nil {
+		saver.noteOutcome(w.cannotSave(err))
+		return w.cannotSave(err)
+	}
+	w.resumeCheckpoints()
+	return nil
 }
 
 // sendCheckpoint saves the state between calls. index is CheckpointIndex or LastCheckpointIndex.
@@ -264,20 +349,27 @@ func (w *worker) saveAsAsked() {
 	last := a.saver.asked.Swap(0) == shared.AskLastCheckpoint
 	resume, err := w.pauseCalls(last)
 	defer resume()
+	wasInVain := a.saver.waitedInVain
+	a.saver.waitedInVain = err != nil
 	switch {
 	case err != nil:
 		w.holdOff(last)
+		if wasInVain && !last {
+			a.saver.noteOutcome(w.cannotSave(err))
+		}
 	case last:
 		w.s.mu.Lock()
 		a.saver.retired, w.queue = true, nil
 		w.s.mu.Unlock()
-		err = w.sendCheckpoint(shared.LastCheckpointIndex)
+		if err := w.sendCheckpoint(shared.LastCheckpointIndex); err != nil { // No further call will fail with it.
+			fmt.Fprintf(os.Stderr, "raygo: error: %v; the actor restarts as after a crash\n", err)
+		}
 	case a.saver.changed.Swap(false):
 		err = w.sendCheckpoint(shared.CheckpointIndex)
+		a.saver.noteOutcome(err)
 	}
 	if err != nil {
 		a.saver.changed.Store(true)
-		fmt.Fprintf(os.Stderr, "raygo: %v; its last checkpoint stays\n", err)
 	}
 }
 
@@ -315,8 +407,8 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 		}
 	}
 	wait := pauseWait + a.saver.extraWait
-	if last {
-		wait += lastPauseWait
+	if last || a.saver.waitedInVain {
+		wait += longPauseWait
 	}
 	limit := time.After(wait)
 	for taken < cap(a.slots) {
@@ -325,7 +417,8 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 			taken++
 		case <-limit:
 			a.saver.extraWait = min(a.saver.extraWait+wait, shared.ActorShutdown)
-			return resume, fmt.Errorf("this actor cannot be saved, since some call has run for over %s", wait)
+			return resume, fmt.Errorf("that needs a moment when no call runs, and one has run for over %s: "+
+				"split it into shorter calls, or choose a longer interval", wait)
 		}
 	}
 	return resume, nil
@@ -369,13 +462,14 @@ func (r *running) restore(ctx context.Context, form byte, b []byte, isUpgrade bo
 	if err := r.w.unmarshal(state, b); err != nil {
 		return err
 	}
+	w := r.w
+	w.watchUnsaved(r.class.f.state) // What UnmarshalBinary has done to the process, the next restore does too.
 	if isUpgrade {
-		if err := r.w.checkUpgrade(state, b); err != nil {
+		if err := w.checkUpgrade(state, b); err != nil {
 			return err
 		}
 	}
 	r.actor.saver.restored = true
-	r.actor.saver.watch = nil
 	if hook, ok := state.(restorable); ok {
 		if err := hook.AfterRestore(ctx); err != nil {
 			return err

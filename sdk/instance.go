@@ -56,7 +56,7 @@ func (w *worker) admit(r *running) {
 	case r.class != nil && r.class.class.Options.Actor != nil:
 		r.actor = &instance{task: r, calls: map[shared.TaskID]*running{}}
 		if opts := r.class.class.Options.Actor; opts.Checkpoint {
-			r.actor.saver = &saver{eachCall: opts.CheckpointEvery == 0}
+			r.actor.saver = &saver{eachCall: opts.CheckpointEvery == 0, called: map[*function]bool{}}
 		}
 		w.actor, w.current = r.actor, r
 	default:
@@ -163,6 +163,9 @@ func (w *worker) runCall(r *running) {
 		return
 	}
 	slots := r.actor.slots
+	if saver := r.actor.saver; saver != nil && saver.waitedInVain && len(slots) == 0 {
+		w.resumeCheckpoints()
+	}
 	slots <- struct{}{}
 	w.spawn(func() {
 		defer func() {

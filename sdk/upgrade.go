@@ -70,21 +70,14 @@ func upgrade(ctx context.Context, sc *scope, actor string, state reflect.Type) e
 		class.Options.Env = map[string]string{ipc.ArchivesVariable: ipc.BuildPrefix + archive}
 	}
 	code := &ipc.Upgrade{Class: class, Args: ipc.AppendArgs(nil, nil, nil)}
-	err := sc.s.query(ctx, &ipc.Query{Op: ipc.QueryUpgrade, ID: actor, Upgrade: code}, new(bool))
-	if err != nil && isOlderPeer(err) {
-		return fmt.Errorf("%w: an actor can be upgraded only if all peers run raygo 0.6.0 or later, "+
-			"and peer %s does not", ErrRefused, sc.s.welcome.Peer)
-	}
-	return err
+	return sc.s.query(ctx, &ipc.Query{Op: ipc.QueryUpgrade, ID: actor, Upgrade: code}, new(bool))
 }
 
 // checkUpgrade returns an error if a state has lost a field of the checkpoint that another build has saved.
 func (w *worker) checkUpgrade(state savable, checkpoint []byte) error {
 	t := reflect.TypeOf(state).Elem()
 	reload := func(b []byte) (again []byte) {
-		defer func() { _ = recover() }() // It may count on the field that the check has left out.
-		other, _ := reflect.New(t).Interface().(savable)
-		if w.unmarshal(other, b) == nil {
+		if other := w.loadAnother(reflect.TypeOf(state), b); other != nil {
 			again, _, _ = w.marshal(other)
 		}
 		return again
@@ -93,6 +86,9 @@ func (w *worker) checkUpgrade(state savable, checkpoint []byte) error {
 	if field := unsaved.Dropped(t, checkpoint, again, reload); field != "" {
 		return fmt.Errorf(`this build does not read the saved field %s: keep it, convert it in UnmarshalBinary, or `+
 			`give a field of %s the tag raygo:"drop=%[1]s"`, field, t)
+	}
+	if watch := w.actor.saver.watch; watch != nil && again != nil {
+		return watch.Check(state, again) // Otherwise the upgrade would succeed, and every call fail.
 	}
 	return nil
 }

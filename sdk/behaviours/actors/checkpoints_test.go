@@ -197,6 +197,37 @@ func (l *ledger) await(_ context.Context, count int) (bool, error) {
 
 var awaitTransfers = raygo.Method1((*ledger).await)
 
+func TestCallsFailWhileALongOneKeepsTheActorFromBeingSaved(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		l := newLedger.Options(raygo.Checkpoint(time.Second), raygo.MaxConcurrency(4)).Remote(ctx, 0)
+		waiting := awaitTransfers.Remote(ctx, l, 1)
+		c.Advance(20 * time.Second)
+		_, err := raygo.Get(ctx, book.Remote(ctx, l, transfer{}))
+		if err == nil || !strings.Contains(err.Error(), "no checkpoint") {
+			t.Errorf("the call ends with %v", err)
+		}
+		want(ctx, t, waiting, true)
+		if _, err := raygo.Get(ctx, book.Remote(ctx, l, transfer{})); err != nil {
+			t.Errorf("after the long call: %v", err)
+		}
+	})
+}
+
+func TestWithAnIntervalCallsFailUntilTheStateCanBeSaved(t *testing.T) {
+	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
+		ctx := c.Driver(0)
+		l := newLedger.Options(raygo.Checkpoint(time.Hour)).Remote(ctx, 0)
+		for _, each := range []transfer{{0, 1, -100}, {}} {
+			_, err := raygo.Get(ctx, book.Remote(ctx, l, each))
+			if err == nil || !strings.Contains(err.Error(), "overdrawn") {
+				t.Errorf("%v ends with %v", each, err)
+			}
+		}
+		want(ctx, t, book.Remote(ctx, l, transfer{0, 1, 100}), books{Balances: [3]int{50, 50, 50}, Count: 3})
+	})
+}
+
 func TestACheckpointDoesNotHoldBackTheCallThatARunningOneWaitsFor(t *testing.T) {
 	simnet.Run(t, simnet.Config{Peers: 1}, func(c *simnet.Cluster) {
 		ctx, cancel := context.WithTimeout(c.Driver(0), time.Minute)

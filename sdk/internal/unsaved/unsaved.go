@@ -1,12 +1,11 @@
-// Package unsaved finds what the restore of an actor would lose, so that its user can be warned first.
-//
-// It calls none of the user's code and reads none of the state's values. A trial of UnmarshalBinary
-// could start goroutines or write files, and a look at the values could race with the actor's goroutines.
+// Package unsaved finds what the restore or the upgrade of an actor would lose, so that it can be refused.
 package unsaved
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"math/bits"
 	"os"
 	"reflect"
@@ -14,99 +13,109 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 )
 
 // maxStacks bounds the bytes of the goroutines' stacks that are looked at.
 const maxStacks = 1 << 20
 
-const remedy = "and a restore does not run the constructor: " +
-	"do that again in a method AfterRestore(context.Context) error of the state"
+// ending is the time for a goroutine that has done its work to end.
+const ending = 200 * time.Millisecond
+
+const (
+	processRemedy = "and a restore does not run the constructor: " +
+		"do that again in a method AfterRestore(context.Context) error of the state"
+	fieldRemedy = "is not exported, so a restore would lose it: export it, rebuild it in a method " +
+		"AfterRestore(context.Context) error, or tag it `raygo:\"-\"` if it is saved in another way or not needed"
+)
 
 // Watch follows one actor from before its constructor on. It is not safe for concurrent use.
 type Watch struct {
 	state reflect.Type
+	load  func(checkpoint []byte) any
 
 	// before is the process as the constructor has found it. It is nil if the process is not watched.
 	before *process
-
-	// seen has the IDs of the user's goroutines at the last look, and most is the largest number of
-	// goroutines at any checkpoint.
-	seen map[string]goroutine
+	// most is the largest number of goroutines that a check has found harmless.
 	most int
 
+	// unproven has the indexes of the state's own unexported fields that have been empty so far. It is nil until a
+	// checkpoint has shown that an encoder gets the state itself.
+	unproven []int
+
 	checkpoints uint64
-	told        map[string]bool
+	hasFailed   bool // the latest check
 }
 
 type process struct {
-	environ    []string
-	folder     string
-	goroutines map[string]goroutine
+	environ []string
+	folder  string
+	// goroutines has the function of each that runs the user's code, by its ID.
+	goroutines map[string]string
 }
 
-// goroutine is one that runs the user's code.
-type goroutine struct {
-	function string
-	waits    bool
-}
-
-// New begins to watch an actor whose state has a pointer type. withProcess says whether the actor's
-// goroutines, variables and folder are watched too.
-func New(state reflect.Type, withProcess bool) *Watch {
-	w := &Watch{state: state.Elem(), told: map[string]bool{}}
+// New begins to watch an actor whose state has a pointer type. withProcess says whether the actor's goroutines,
+// variables and folder are watched too. load makes another state from a checkpoint, or returns nil.
+func New(state reflect.Type, withProcess bool, load func(checkpoint []byte) any) *Watch {
+	w := &Watch{state: state.Elem(), load: load}
 	if withProcess {
 		w.before = w.look()
 	}
 	return w
 }
 
-// Check takes each checkpoint, and returns the warnings that are new. It looks at ever fewer of them, and
-// whenever there are more goroutines than before.
-func (w *Watch) Check(checkpoint []byte) (warnings []string) {
+// Check takes each checkpoint with its state, and returns an error if a restore would lose something. Its costly part
+// looks at ever fewer of them, and whenever there are more goroutines than before.
+func (w *Watch) Check(state any, checkpoint []byte) (err error) {
 	w.checkpoints++
-	running := runtime.NumGoroutine()
-	if bits.OnesCount64(w.checkpoints) > 1 && running <= w.most {
+	if w.hasFailed || bits.OnesCount64(w.checkpoints) == 1 || w.before != nil && runtime.NumGoroutine() > w.most {
+		err = cmp.Or(w.checkProcess(), w.checkTypes(checkpoint))
+	}
+	if err == nil {
+		err = w.checkFields(reflect.ValueOf(state).Elem(), checkpoint)
+	}
+	w.hasFailed = err != nil
+	return err
+}
+
+func (w *Watch) checkProcess() error {
+	if w.before == nil {
 		return nil
 	}
-	w.most = max(w.most, running)
-	warn := func(key, format string, args ...any) {
-		if !w.told[key] {
-			w.told[key] = true
-			warnings = append(warnings, fmt.Sprintf(format, args...))
+	now, began := w.look(), time.Now()
+	for function := w.newGoroutine(now); function != ""; function = w.newGoroutine(now) {
+		if time.Since(began) > ending {
+			return fmt.Errorf("it has started a goroutine that runs %s, %s", function, processRemedy)
 		}
+		time.Sleep(time.Since(began) + time.Millisecond)
+		now = w.look()
 	}
-	for _, field := range skippedFields(w.state, checkpoint) {
-		warn(field, "the field %s is not exported, so its encoder leaves it out: export it, "+
-			"or tag it `raygo:\"-\"` if it is made again or not needed", field)
+	w.most = max(w.most, runtime.NumGoroutine())
+	if now.folder != w.before.folder {
+		return fmt.Errorf("it has changed its working folder, %s", processRemedy)
 	}
-	if w.before == nil {
-		return warnings
-	}
-	now := w.look()
-	for id, g := range now.goroutines {
-		_, isOld := w.before.goroutines[id]
-		_, wasSeen := w.seen[id]
-		if !isOld && (g.waits || wasSeen) { // Any other may be about to end.
-			warn("goroutine", "it has started a goroutine that runs %s, %s", g.function, remedy)
-		}
-	}
-	w.seen = now.goroutines
 	for _, variable := range now.environ {
 		if !slices.Contains(w.before.environ, variable) {
 			name, _, _ := strings.Cut(variable, "=")
-			warn("environ", "it has set the environment variable %s, %s", name, remedy)
+			return fmt.Errorf("it has set the environment variable %s, %s", name, processRemedy)
 		}
 	}
-	if now.folder != w.before.folder {
-		warn("folder", "it has changed its working folder, %s", remedy)
+	return nil
+}
+
+func (w *Watch) newGoroutine(now *process) string {
+	for _, id := range slices.Sorted(maps.Keys(now.goroutines)) {
+		if _, isOld := w.before.goroutines[id]; !isOld {
+			return now.goroutines[id]
+		}
 	}
-	return warnings
+	return ""
 }
 
 func (w *Watch) look() *process {
-	p := &process{environ: os.Environ(), goroutines: map[string]goroutine{}}
+	p := &process{environ: os.Environ(), goroutines: map[string]string{}}
 	p.folder, _ = os.Getwd() // One that was removed counts as another.
-	header := regexp.MustCompile(`^goroutine (\d+) .*?\[(\w+)`)
+	header := regexp.MustCompile(`^goroutine (\d+) `)
 	ownFrame := regexp.MustCompile(`(?m)^(?:created by )?((?:main|` + regexp.QuoteMeta(w.state.PkgPath()) +
 		`)\.(?:\(.*?\))?[\w.]+)`)
 	stacks := make([]byte, maxStacks)
@@ -114,8 +123,7 @@ func (w *Watch) look() *process {
 	for _, stack := range bytes.Split(stacks, []byte("\n\n"))[1:] { // The first is the caller's.
 		head, frame := header.FindSubmatch(stack), ownFrame.FindSubmatch(stack)
 		if head != nil && frame != nil {
-			runs := bytes.HasPrefix(head[2], []byte("runn"))
-			p.goroutines[string(head[1])] = goroutine{function: string(frame[1]), waits: !runs}
+			p.goroutines[string(head[1])] = string(frame[1])
 		}
 	}
 	return p

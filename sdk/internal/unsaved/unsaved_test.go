@@ -5,7 +5,6 @@ import (
 	"encoding/gob"
 	"encoding/json"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,13 +20,53 @@ type shop struct {
 	mu     sync.Mutex
 	Orders []*order
 	Opened time.Time
-	byName map[string]*order
-	total  int `raygo:"-"`
+	Names  []string
+	index  map[string]int // load rebuilds it
+	total  int            `raygo:"-"`
 	next   int
+	notes  []struct{ Text string }
 }
 
-func TestFieldsThatAnEncoderSkips(t *testing.T) {
-	s := &shop{mu: sync.Mutex{}, Orders: []*order{{paid: true}}, byName: nil, total: 1, next: 2}
+func load(checkpoint []byte) any {
+	s := &shop{index: map[string]int{}}
+	if json.Unmarshal(checkpoint, s) != nil && gob.NewDecoder(bytes.NewReader(checkpoint)).Decode(s) != nil {
+		return nil
+	}
+	for i, name := range s.Names {
+		s.index[name] = i
+	}
+	return s
+}
+
+func wantError(t *testing.T, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
+func TestAFieldThatAnEncoderSkipsIsRefusedOnceItHasAValue(t *testing.T) {
+	for want, change := range map[string]func(*shop){
+		"":                    func(s *shop) { s.Names, s.index, s.total = []string{"a"}, map[string]int{"a": 0}, 1 },
+		"field next of shop":  func(s *shop) { s.next = 2 },
+		"field notes of shop": func(s *shop) { s.notes = make([]struct{ Text string }, 1) },
+	} {
+		w, s := New(reflect.TypeFor[*shop](), false, load), &shop{mu: sync.Mutex{}}
+		check := func() error {
+			b, _ := json.Marshal(s)
+			return w.Check(s, b)
+		}
+		for range 5 {
+			wantError(t, check(), "")
+		}
+		change(s)
+		wantError(t, check(), want)
+		wantError(t, check(), want)
+	}
+}
+
+func TestASkippedFieldInsideTheStateIsRefused(t *testing.T) {
+	s := &shop{Orders: []*order{{paid: true}}}
 	var asGob bytes.Buffer
 	if err := gob.NewEncoder(&asGob).Encode(s); err != nil {
 		t.Fatal(err)
@@ -36,35 +75,30 @@ func TestFieldsThatAnEncoderSkips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for checkpoint, want := range map[string][]string{
-		asGob.String():           {"shop.next", "order.paid"},
-		string(asJSON):           {"shop.next", "order.paid"},
-		`{"Orders":[],"Next":2}`: nil,
-		"\x00\x00\x00\x02":       nil,
+	for checkpoint, want := range map[string]string{
+		asGob.String():     "field paid of order",
+		string(asJSON):     "field paid of order",
+		"\x00\x00\x00\x02": "",
 	} {
-		if got := skippedFields(reflect.TypeFor[shop](), []byte(checkpoint)); !slices.Equal(got, want) {
-			t.Errorf("%q lacks %v, want %v", checkpoint, got, want)
-		}
+		wantError(t, New(reflect.TypeFor[*shop](), false, load).Check(s, []byte(checkpoint)), want)
 	}
 }
 
 func (*shop) restock(until <-chan struct{}) { <-until }
 
-func TestWhatAnActorDoesToItsProcessIsNamedOnce(t *testing.T) {
-	w := New(reflect.TypeFor[*shop](), true)
-	if got := w.Check(nil); got != nil {
-		t.Fatalf("before any change: %q", got)
-	}
-	go new(shop).restock(t.Context().Done())
-	t.Setenv("SHOP", "open")
-	t.Chdir(t.TempDir())
-	var got []string
-	for range 20 {
-		got = append(got, w.Check(nil)...)
-	}
-	for _, want := range []string{"a goroutine", "environment variable", "working folder"} {
-		if strings.Count(strings.Join(got, "\n"), want) != 1 {
-			t.Errorf("want %q once in %q", want, got)
-		}
+func TestWhatAnActorDoesToItsProcessIsRefused(t *testing.T) {
+	for want, change := range map[string]func(*testing.T){
+		"a goroutine":               func(t *testing.T) { go new(shop).restock(t.Context().Done()) },
+		"environment variable SHOP": func(t *testing.T) { t.Setenv("SHOP", "open") },
+		"working folder":            func(t *testing.T) { t.Chdir(t.TempDir()) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			w := New(reflect.TypeFor[*shop](), true, load)
+			wantError(t, w.Check(&shop{}, nil), "")
+			change(t)
+			for range 2 {
+				wantError(t, w.Check(&shop{}, nil), want)
+			}
+		})
 	}
 }

@@ -3,13 +3,12 @@
 import asyncio
 import os
 import signal
-import sys
 import threading
 import time
 
 import numpy as np
 import pytest
-from peers import Cluster, Peer, run, until, write
+from peers import Cluster, Peer, until
 from settings import CPUS
 from waiting import DEADLINE, eventually
 
@@ -160,8 +159,35 @@ def test_a_checkpoint_does_not_hold_back_the_call_that_a_running_one_waits_for(s
     get([counter.add.remote(), waiting])
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("cls", [Waiting, AsyncWaiting])
+def test_calls_fail_while_a_long_one_keeps_the_actor_from_being_saved(session, cls):
+    counter = raygo.remote(checkpoint=0.1, max_concurrency=4)(cls).remote()
+    waiting = counter.wait_for.remote(1)
+    eventually(lambda: "no checkpoint of" in str(counter.keep.remote(int).future().exception()))
+    get(counter.place.remote())
+    with pytest.raises(TypeError, match="the call has run"):
+        get(counter.add.remote())
+    get(waiting)
+    assert get(counter.add.remote()) == 2
+
+
+@pytest.mark.parametrize(("cls", "at_once"), [(Counter, 1), (Counter, 3), (AsyncCounter, 3)])
+def test_with_an_interval_calls_fail_until_the_state_can_be_saved(session, cls, at_once):
+    counter = cls.options(checkpoint=3600, max_concurrency=at_once).remote()
+    for call in (lambda: counter.keep.remote(lambda: threading.Lock()), counter.add.remote):
+        with pytest.raises(TypeError, match=r"the call has run.*self\.kept\['it'\]"):
+            get(call())
+    get(counter.keep.remote(lambda: bytes(5000)))
+    eventually(lambda: get_actor(counter._actor_id.hex()).checkpoint_bytes > 5000)
+    assert get(counter.add.remote()) == 2
+
+
 def test_what_a_thread_of_the_actor_changes_is_saved(session):
     class Growing(Counting):
+        def __setstate__(self, state):
+            vars(self).update(state)
+
         def start(self):
             threading.Timer(0.5, lambda: (self.keep(lambda: bytes(5000)), time.sleep(DEADLINE))).start()
 
@@ -424,22 +450,3 @@ def test_a_lookup_just_before_a_restart_keeps_nothing(no_session, monkeypatch):
         restart(manager)
     get(manager.hire.remote("second"))
     assert get(manager.ask.remote()) == [2, 2]
-
-
-def test_a_restore_warns_of_a_variable_whose_module_it_has_not_imported(tmp_path):
-    script = """
-        import raygo
-        @raygo.remote(checkpoint=True)
-        class Actor:
-            def add(self):
-                from pkg import counts
-                counts.N += 1
-                return counts.N
-        actor = Actor.remote()
-        actor.add.remote()
-        for _ in range(2):
-            print(raygo.get(actor.add.remote()))
-            raygo.kill(actor, no_restart=False)
-    """
-    write(tmp_path, {"pkg/__init__.py": "", "pkg/counts.py": "N = 0", "main.py": script})
-    assert "the saved value of pkg.counts.N is lost" in run(sys.executable, tmp_path / "main.py").stderr

@@ -73,14 +73,15 @@ def test_the_cache_follows_a_module_s_lazy_imports(tmp_path):
             assert project.out == f"[{rate}, {fee}, {tax}]\n"
 
 
-def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_name(tmp_path):
+def test_a_checkpoint_keeps_the_lazy_names_that_the_actor_has_changed(tmp_path):
     service = """
         lazy import fractions
-        lazy from store import TOTAL
+        lazy from store import TOTAL, STEPS
         class Actor:
             def count(self):
                 global TOTAL
-                TOTAL += 1
+                STEPS.append(1)
+                TOTAL += len(STEPS)
                 return fractions.Fraction(TOTAL)
     """
     script = """
@@ -90,10 +91,9 @@ def test_a_checkpoint_warns_of_the_user_s_lazy_modules_and_keeps_an_assigned_nam
             print(raygo.get(actor.count.remote()))
             raygo.kill(actor, no_restart=False)
     """
-    write(tmp_path, {"store.py": "TOTAL = 0", "service.py": service, "main.py": script})
+    write(tmp_path, {"store.py": "TOTAL, STEPS = 0, []", "service.py": service, "main.py": script})
     done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "1\n2\n"
-    assert done.stderr.count("changes to the variables of store may be lost") == 1
+    assert done.stdout == "1\n3\n"
 
 
 def test_a_lazy_import_happens_as_it_would_without_raygo(tmp_path):

@@ -1,50 +1,65 @@
-"""A restored actor is the one that answered, or its user was warned. Most actors are in testdata/restored.py."""
+"""A restored actor is the one that answered, or the call has failed. Most actors are in testdata/restored.py."""
 
-import io
 import json
 import logging
 import random
 import shutil
 import sys
-import threading
-import time
 from pathlib import Path
 
 import numpy as np
 import pytest
 from peers import run, write
-from waiting import DEADLINE, eventually
+from waiting import DEADLINE
 
 import raygo
 from raygo.util.state import get_actor
+
+COUNTS = """
+    STEP, SEEN, last = 1, set(), 0
+
+    def take():
+        global last
+        last += 1
+
+    def make():
+        class Made: ...
+        return Made
+
+    Small = make()
+"""
 
 
 def check(folder, names, imported=False):
     shutil.copy(Path(__file__).parent / "testdata" / "restored.py", folder)
     write(folder, {"shelf.py": "books = []", "main.py": "import restored; restored.main()"})
+    write(folder, {"store/__init__.py": "", "store/counts.py": COUNTS})
     done = run(sys.executable, "main.py" if imported else "restored.py", *names, cwd=folder)
     outcomes = json.loads(done.stdout)
     for name in names:
         outcome = outcomes[name]
-        warnings = [line for line in done.stderr.splitlines() if f"checkpoints of {name}:" in line]
-        if "warns" in outcome:
-            assert [outcome["warns"] in line for line in warnings] == [True], (name, done.stderr)
+        if "refused" in outcome:
+            assert outcome["refused"] in outcome["error"], name
         else:
-            assert not warnings
             assert outcome["crashed"] == outcome["whole"], name
+    assert "warning" not in done.stderr
 
 
 @pytest.mark.parametrize("imported", [False, True])
 def test_what_the_code_and_the_process_have_is_kept(tmp_path, imported):
-    check(tmp_path, ["Variables", "Objects", "Process", "Ordinary"], imported)
+    check(tmp_path, ["Variables", "Objects", "Process", "Ordinary", "Large", "Delegating"], imported)
 
 
 def test_arrays_share_what_they_did_and_frames_do_not(tmp_path):
     check(tmp_path, ["Arrays", "LargeArrays", "Aliases", "Frames"])
 
 
-def test_what_cannot_be_kept_is_named_once(tmp_path):
-    check(tmp_path, "Ticking Polling Mapped Locking Flagged Caching Writing Viewing Addressing Signalled".split())
+def test_what_cannot_be_kept_fails_the_first_call_by_name(tmp_path):
+    check(tmp_path, "Ticking Polling Mapped Locking Writing Viewing Addressing Signalled".split())
+
+
+def test_state_in_a_module_that_is_imported_late_fails_the_first_call(tmp_path):
+    check(tmp_path, ["Importing", "ImportingByName", "Making", "Reloading"])
 
 
 def test_a_checkpoint_has_neither_constants_nor_what_lies_between_views(session):
@@ -106,34 +121,33 @@ def test_seeded_draws_go_on_after_a_crash(session):
     assert steps_around_a_crash(Player) == [(plain.random(), of_numpy.rand()) for _ in range(4)]
 
 
-def test_a_logger_and_a_memmap_write_to_their_files_after_a_crash(session, tmp_path):
+def test_a_logger_writes_to_its_file_after_a_crash(session, tmp_path):
     class Auditor:
         def __init__(self):
             self.log = logging.getLogger("audit")
             self.log.setLevel(logging.INFO)
             self.log.addHandler(logging.FileHandler(tmp_path / "log"))
-            self.rows = np.memmap(tmp_path / "rows", "u1", "w+", shape=1)
 
         def step(self):
             self.log.info("a step")
-            self.rows += 1
-            self.rows.flush()
-            return (tmp_path / "log").read_text().count("a step"), (tmp_path / "rows").read_bytes()[0]
+            return (tmp_path / "log").read_text().count("a step")
 
-    assert steps_around_a_crash(Auditor) == [(n, n) for n in range(1, 5)]
+    assert steps_around_a_crash(Auditor) == [1, 2, 3, 4]
 
 
-@pytest.mark.needs_driver("it reads the driver's output")
-def test_the_driver_is_told_of_a_thread_that_no_restore_starts(session, monkeypatch):
-    @raygo.remote(checkpoint=True)
-    class Clock:
+def test_a_class_with_setstate_rebuilds_the_rest(session, tmp_path):
+    class Journal:
         def __init__(self):
-            threading.Thread(target=self.tick, daemon=True).start()
+            self.count = 0
+            self.__setstate__({})
 
-        def tick(self):
-            time.sleep(DEADLINE)
+        def __setstate__(self, state):
+            vars(self).update(state)
+            self.file = open(tmp_path / "journal", "a+")
+            logging.getLogger("journal").addHandler(logging.NullHandler())
 
-    monkeypatch.setattr(sys, "stderr", screen := io.StringIO())
-    clock = Clock.remote()
-    eventually(lambda: "the thread that runs tick()" in screen.getvalue())
-    raygo.kill(clock)
+        def step(self):
+            print("a step", file=self.file, flush=True)
+            return (tmp_path / "journal").read_text().count("a step"), len(logging.getLogger("journal").handlers)
+
+    assert steps_around_a_crash(Journal) == [(n, 1) for n in range(1, 5)]

@@ -1,11 +1,10 @@
 """An actor with checkpoints moves to the code of a later program."""
 
-import textwrap
-
 import pytest
 from peers import Cluster, write
 
 import raygo
+from raygo._calls import _interface
 from raygo.exceptions import RaySystemError
 
 LEDGER = """
@@ -138,9 +137,20 @@ def test_what_cannot_be_upgraded(session):
     actor = counter(1, checkpoint=True).remote()
     with pytest.raises(ValueError, match="uses a ref"):
         raygo.upgrade(actor, counter(raygo.put(1)))
+    with pytest.raises(ValueError, match="both keep and drop"):
+        raygo.upgrade(actor, counter(2), keep="count", drop=["count"])
     raygo.kill(actor)
     with pytest.raises(raygo.exceptions.ActorDiedError):
         raygo.upgrade(actor, counter(2))
+
+
+def test_an_actor_of_an_earlier_release_is_not_upgraded(session, monkeypatch):
+    with monkeypatch.context() as earlier:
+        earlier.setattr(_interface, "UPGRADE_RULES", ())
+        actor = counter(1, checkpoint=True).remote()
+    with pytest.raises(RaySystemError, match=r"before 0\.8\.0"):
+        raygo.upgrade(actor, counter(2))
+    assert raygo.get(actor.add.remote()) == 1
 
 
 def test_a_renamed_attribute_is_refused_until_the_state_is_converted(session):
@@ -218,7 +228,7 @@ PASSED = """
     raygo.init(namespace="bank")
     bank = Bank.remote(Store())
     raygo.get(bank.add.remote())
-    print(raygo.get(raygo.upgrade(bank, Bank).add.remote()))
+    print(raygo.get(raygo.upgrade(bank, Bank, keep=["BALANCES"]).add.remote()))
 """
 
 
@@ -248,7 +258,7 @@ def test_a_class_that_has_come_in_a_cached_result_follows_an_edit():
     raygo.init(namespace="shop")
     shop = Shop.remote(raygo.remote(memoize="v1")(lambda: Plan()).remote())
     raygo.get(shop.fee.remote())
-    print(raygo.get((raygo.upgrade(shop, Shop) if FEE == 2 else shop).fee.remote()))
+    print(raygo.get((raygo.upgrade(shop, Shop, keep="calls") if FEE == 2 else shop).fee.remote()))
     """
     with Cluster() as cluster:
         peer = cluster.add()
@@ -281,37 +291,6 @@ def test_reading_an_old_cached_result_does_not_undo_an_upgrade():
         assert [peer.drive(cluster.shared, script.replace("FEE", fee)).stdout for fee in "12"] == ["1\n", "2\n"]
 
 
-def test_the_classes_that_a_lazily_imported_factory_has_made_stay_apart():
-    factory = """
-    MADE = {}
-
-    def tax(rate):
-        class Tax:
-            percent = rate
-
-        return MADE.setdefault(rate, Tax)
-
-    Standard = tax(1)
-    """
-    script = """
-    class Shop:
-        def fill(self):
-            import taxes
-            self.taxes = [taxes.tax(rate)() for rate in (1, 2, 3)]
-
-        def rates(self):
-            return [each.percent for each in self.taxes]
-
-    shop = raygo.remote(checkpoint=True)(Shop).remote()
-    raygo.get(shop.fill.remote())
-    later = raygo.remote(type("Later", (Shop,), {}))
-    print(raygo.get(raygo.upgrade(shop, later, keep=["taxes.Standard", "taxes.Tax"]).rates.remote()))
-    """
-    with Cluster() as cluster:
-        write(cluster.shared, {"taxes.py": textwrap.dedent(factory)})
-        assert cluster.add().drive(cluster.shared, script).stdout == "[1, 2, 3]\n"
-
-
 def test_a_passed_object_whose_closure_has_changed_is_refused():
     script = """
     def counter(n=0):
@@ -340,7 +319,7 @@ def test_a_passed_object_whose_closure_has_changed_is_refused():
     try:
         raygo.upgrade(desk, raygo.remote(type("Later", (Desk.__ray_actor_class__,), {})))
     except raygo.exceptions.RaySystemError as error:
-        print("closure" in str(error), raygo.get(desk.issue.remote()))
+        print("step.n" in str(error), raygo.get(desk.issue.remote()))
     """
     with Cluster() as cluster:
         assert cluster.add().drive(cluster.shared, script).stdout == "True 2\n"

@@ -416,13 +416,16 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
     _actors.kill(actor._ray_target, may_restart=not no_restart)
 
 
-def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = ()) -> ActorHandle[Any]:
+def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = (), drop: Iterable[str] = ()) -> ActorHandle[Any]:
     """Restart an actor that has checkpoints on a class of this program, and return a handle with its methods.
 
     The actor finishes its running calls and saves its state, and the new class loads that without running `__init__`.
     Other calls wait meanwhile, and none is lost or repeated. The actor gets this program's modules and the
     `runtime_env` of `actor_class`. It keeps its name, its handles and its other options.
-    `keep` names globals and class attributes that keep their saved values, although the new code has others.
+
+    The upgrade carries the instance, and finds its classes by name. It is refused if the state has anything else that
+    belongs to the old code, such as a lambda or a changed global, unless that is named as the refusal names it. What
+    `keep` names stays as it was saved. A variable that `drop` names gets the new code's value, and a field is deleted.
 
     Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then goes
     on with its old code.
@@ -431,13 +434,15 @@ def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = ()) -> Act
         raise TypeError(f"upgrade() takes an actor's handle, got {type(actor).__name__}: get_actor(name) finds one")
     if not isinstance(actor_class, ActorClass):
         raise TypeError(f"upgrade() takes a class that is decorated with remote, got {actor_class!r}")
-    names = [keep] if isinstance(keep, str) else list(keep)
-    if {type(name) for name in names} - {str}:
-        raise TypeError(f"keep takes names, such as ['STATS'], got {keep!r}")
+    kept, dropped = ([names] if isinstance(names, str) else list(names) for names in (keep, drop))
+    if {type(name) for name in kept + dropped} - {str}:
+        raise TypeError(f"keep and drop take names, such as ['STATS', 'self.rule'], got {keep!r} and {drop!r}")
+    if both := {*kept} & {*dropped}:
+        raise ValueError(f"{min(both)} is in both keep and drop: choose one")
     from raygo._calls import _upgrade  # workers start faster without it
 
     template, env = actor_class._ray_template, actor_class._default_options.get("runtime_env")
-    return ActorHandle(_upgrade.upgrade(actor._ray_target, template.cls, template.interface, env or {}, names))
+    return ActorHandle(_upgrade.upgrade(actor._ray_target, template.cls, template.interface, env or {}, kept, dropped))
 
 
 def exit_actor() -> NoReturn:

@@ -1,7 +1,7 @@
 """Runs actors with and without crashes, and prints as JSON what they have answered: see test_restored_state.py.
 
-An actor's attribute `warns` has the words of the one warning that it must cause. Any other must cause none, and give
-the same answers both times. The arguments name the actors to run.
+An actor's attribute `refused` has the words of the error with which its first call must fail. Any other must give the
+same answers both times. The arguments name the actors to run.
 """
 
 import asyncio
@@ -10,9 +10,11 @@ import dataclasses
 import decimal
 import enum
 import functools
+import importlib
 import itertools
 import json
 import logging
+import logging.handlers
 import os
 import random
 import re
@@ -23,6 +25,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
+import shelf
 
 import raygo
 
@@ -44,7 +47,6 @@ WAITING = "waiting for work"
 GRID = np.zeros(2)
 total = 0
 lock = None
-is_set_up = False
 
 
 class Order:
@@ -87,8 +89,6 @@ class Variables:
         self.add, self.count = counter()
 
     def step(self):
-        import shelf
-
         global total
         total += 1
         self.orders.append(Order())
@@ -190,6 +190,7 @@ class Process:
         decimal.getcontext().prec = 3
         np.seterr(divide="raise")
         logging.basicConfig(level=logging.INFO)
+        logging.root.addHandler(logging.handlers.RotatingFileHandler("log", maxBytes=1000))
 
     def step(self):
         draws = random.gauss(0, 1), np.random.randn(), self.draw()
@@ -276,6 +277,45 @@ class Ordinary:
         return len(set(self.items)), len(self.items), WORD.findall("a b")
 
 
+class Large:
+    is_paid = False
+
+    def __init__(self):
+        self.steps = 0
+
+    def step(self):
+        from store import counts
+
+        self.steps += 1
+        was_paid, Large.is_paid = Large.is_paid, True
+        if self.steps > 1:  # No audit is due then.
+            TABLE[-1] += counts.STEP
+        return was_paid, TABLE[-1]
+
+
+class Clock:
+    def __init__(self):
+        self.__setstate__({})
+
+    def __setstate__(self, state):
+        threading.Thread(target=self.tick, daemon=True).start()
+
+    def __getstate__(self):
+        return {"is_started": True}
+
+    def tick(self):
+        time.sleep(100)
+
+
+class Delegating:
+    def __init__(self):
+        self.clock = Clock()
+
+    def step(self):
+        threading.Thread(target=lambda: time.sleep(0.01)).start()
+        return sum(thread.daemon and "tick" in thread.name for thread in threading.enumerate())
+
+
 class Training:
     def __init__(self):
         import torch
@@ -290,6 +330,7 @@ class Training:
         self.row = self.model[0].weight.detach().numpy()[1]
         self.others = [torch.empty(0), torch.ones(2, dtype=torch.bfloat16), torch.eye(2).to_sparse()]
         self.steps = self.updates = 0
+        self.log = LOG
 
     def note(self, *_):
         self.updates += 1
@@ -307,13 +348,13 @@ class Training:
         return self.loss.item(), self.weights["2.weight"].tolist(), self.row.tolist(), self.updates, str(self.others)
 
 
-class Warned:
+class Refused:
     def step(self):
         pass
 
 
-class Graph(Warned):
-    warns = "self.scores[0] is a tensor whose autograd graph"
+class Graph(Refused):
+    refused = "self.scores[0] is a tensor whose autograd graph"
 
     def __init__(self):
         import torch
@@ -324,8 +365,8 @@ class Graph(Warned):
         sum(self.scores).backward()
 
 
-class Ticking(Warned):
-    warns = "the thread that runs tick()"
+class Ticking(Refused):
+    refused = "the thread that runs tick()"
 
     def __init__(self):
         threading.Thread(target=self.tick, daemon=True).start()
@@ -334,8 +375,8 @@ class Ticking(Warned):
         time.sleep(100)
 
 
-class Polling(Warned):
-    warns = "the asyncio task that runs poll()"
+class Polling(Refused):
+    refused = "the asyncio task that runs poll()"
 
     def __init__(self):
         asyncio.get_running_loop().create_task(self.poll())
@@ -344,65 +385,78 @@ class Polling(Warned):
         await asyncio.sleep(100)
 
 
-class Mapped:
-    warns = "self.rows is a numpy.memmap"
+class Mapped(Refused):
+    refused = "self.rows lies in shared or mapped memory"
 
     def __init__(self):
-        self.rows = np.memmap("rows", "u1", "w+", offset=3, shape=(4, 2))[1:, 1]
-
-    def step(self):
-        self.rows += 1
-        self.rows.flush()
-        assert np.fromfile("rows", "u1")[6::2].tolist() == self.rows.tolist()
+        self.rows = np.memmap("rows", "u1", "w+", shape=4)
 
 
 class Locking:
-    warns = "the global lock has changed and is not saved, because it cannot be pickled"
+    refused = "the global lock has changed, and cannot be pickled"
 
     def step(self):
         global lock
         lock = threading.Lock()
 
 
-class Flagged:
-    warns = "the global is_set_up has changed"
+class Importing:
+    refused = "the global store.counts.last is state in a module"
 
     def step(self):
-        global is_set_up
-        is_set_up = True
+        from store import counts
+
+        counts.take()
 
 
-class Caching:
-    warns = "the global TABLE has changed and is not saved, because it is larger"
+class ImportingByName:
+    refused = "the global store.counts.SEEN is state in a module"
 
     def step(self):
-        TABLE[-1] += 1
+        seen = importlib.import_module("store.counts").SEEN
+        seen.add(1)
 
 
-class Writing(Warned):
-    warns = "self.journal is an open file"
+class Making:
+    refused = "self.kind has a class that a module has made"
+
+    def step(self):
+        from store.counts import Small
+
+        self.kind = Small()
+
+
+class Reloading:
+    refused = "shelf was reloaded"
+
+    def step(self):
+        importlib.reload(shelf)
+
+
+class Writing(Refused):
+    refused = "self.journal is an open file"
 
     def __init__(self):
         self.journal = open("journal", "w+")
 
 
-class Viewing(Warned):
-    warns = "self.names is a view"
+class Viewing(Refused):
+    refused = "self.names is a view"
 
     def __init__(self):
         self.ages = {}
         self.names = self.ages.keys()
 
 
-class Addressing(Warned):
-    warns = "self.by_id has the id()"
+class Addressing(Refused):
+    refused = "self.by_id has the id()"
 
     def __init__(self):
         self.by_id = {id(each): each for each in ([], [])}
 
 
-class Signalled(Warned):
-    warns = "a signal handler was set"
+class Signalled(Refused):
+    refused = "a signal handler would be lost"
 
     def __init__(self):
         signal.signal(signal.SIGUSR1, print)
@@ -419,10 +473,10 @@ def answers(cls, crashes):
 
 
 def outcome(cls):
-    crashed = answers(cls, crashes=(2, 4))
-    if hasattr(cls, "warns"):
-        return {"warns": cls.warns}
-    return {"crashed": crashed, "whole": answers(cls, crashes=())}
+    if not hasattr(cls, "refused"):
+        return {"crashed": answers(cls, crashes=(2, 4)), "whole": answers(cls, crashes=())}
+    error = raygo.remote(checkpoint=True, max_concurrency=1)(cls).remote().step.remote().future().exception()
+    return {"refused": cls.refused, "error": str(error)}
 
 
 def main():

@@ -8,7 +8,7 @@ import struct
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from raygo._calls import _actor_options, _call, _identity, _interface, _notices
+from raygo._calls import _actor_options, _call, _interface, _notices
 from raygo._calls._interface import Interface
 from raygo._calls._source import Source
 from raygo._env import _late
@@ -217,8 +217,6 @@ def create(
     _interface.check(f"{interface.name}.__init__", interface.methods["__init__"].parameters, args, kwargs)
     if draws := source.draws:
         source.draws = draws.note((*args, *kwargs.values()))
-    if options.get("checkpoint"):
-        interface = interface._replace(recipes=_identity.recipes(interface.name))
     meta = interface.encode()
     code = source.code(session, (), False)
     encoded = _actor_options.encode(session, options, interface, meta, source.function.__qualname__)

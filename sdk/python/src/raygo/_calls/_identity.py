@@ -45,13 +45,6 @@ def of_class(cls: object) -> str:
         return ""
 
 
-def recipes(actor: str) -> tuple[tuple[str, bytes], ...]:
-    """Describe the script, which an actor's worker does not have: see `_recipes.of_module` and `_class_data`."""
-    from raygo._calls import _class_data, _recipes  # workers start faster without these
-
-    return tuple((_recipes.of_module("__main__", actor) | _class_data.of_script()).items())
-
-
 def _name(thing: object) -> str:
     named = thing if isinstance(getattr(thing, "__qualname__", None), str) else type(thing)
     return f"{getattr(named, '__module__', '')}.{getattr(named, '__qualname__', '')}"

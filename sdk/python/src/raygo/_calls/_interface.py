@@ -38,7 +38,10 @@ ATTRIBUTES = {
         "_generator_backpressure_num_objects",
     )
 }
-SCRIPT_CLASSES, KEEP = "classes of the script", "names to keep"  # the keywords under which an upgrade sends them
+# The keywords under which an upgrade sends these.
+SCRIPT_CLASSES, KEEP, DROP = "classes of the script", "names to keep", "names to drop"
+# An actor keeps the raygo of its job, also through an upgrade. This number changes with the rules by which that judges.
+UPGRADE_RULES = 2
 READ_ONLY = "__ray_read_only__"  # only the actor's worker looks at it
 DECORATOR = "__ray_invocation_decorator__"
 
@@ -76,7 +79,7 @@ class Interface(NamedTuple):
     methods: dict[str, Method]
     options: dict[str, Any]
     code: str = ""  # see `_identity.of_class`; it is empty for an actor without a name, and before 0.6.0
-    recipes: tuple[tuple[str, bytes], ...] = ()  # see `_identity.recipes`; only an actor with checkpoints has them
+    upgrade_rules: object = None  # UPGRADE_RULES. A stored actor of a release before 0.8.0 has something else.
 
     def groups(self) -> set[str | None]:
         """Return the concurrency groups that methods name."""
@@ -86,7 +89,7 @@ class Interface(NamedTuple):
         """Return the `Meta`. Parameters are left out if there is no room for them."""
         for keep in (True, False):
             methods = {name: (m.parameters if keep else None, m.yields, m.options) for name, m in self.methods.items()}
-            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code, self.recipes), 5)
+            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code, self.upgrade_rules), 5)
             if len(data) > _COMPRESS_ABOVE:
                 data = zlib.compress(data, 1)
             if len(data) <= _MAX_META:
@@ -117,7 +120,7 @@ def describe(cls: type) -> Interface:
     if type(cls).__call__ is not type.__call__:  # the metaclass decides what the constructor gets
         methods["__init__"] = methods["__init__"]._replace(parameters=None)
     is_async = any(inspect.iscoroutinefunction(f) or inspect.isasyncgenfunction(f) for f in functions.values())
-    return Interface(cls.__name__, is_async, methods, {})
+    return Interface(cls.__name__, is_async, methods, {}, upgrade_rules=UPGRADE_RULES)
 
 
 def _takes_nothing(cls: Any) -> bool:

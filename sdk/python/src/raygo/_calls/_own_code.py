@@ -9,8 +9,6 @@ import contextlib
 import dis
 import functools
 import importlib.machinery
-import importlib.util
-import itertools
 import sys
 from collections.abc import Iterator
 from types import CellType, CodeType, MethodType
@@ -32,16 +30,6 @@ WRAPPED: dict[type, tuple[str, ...]] = {
     functools.partialmethod: ("func",),
     CACHED: ("__wrapped__",),
 }
-# These methods of pandas take globals from their caller by the names in a text, as in `df.query("age > @LIMIT")`.
-_EVALUATORS = ("query", "eval")
-_CONSTANTS = ("LOAD_CONST", "LOAD_COMMON_CONSTANT")  # Python 3.15 loads None with the second.
-
-
-class Import(NamedTuple):
-    """An import statement."""
-
-    module: str  # a relative one begins with dots
-    names: tuple[str, ...]  # those after `from module import`
 
 
 class Uses(NamedTuple):
@@ -50,9 +38,6 @@ class Uses(NamedTuple):
     # Each global that is read, with the attributes that are taken from it at once: ("config", "RATE").
     chains: list[tuple[str, ...]]
     assigned: set[str]  # globals
-    imports: list[Import]
-    evaluates: bool  # It may give a text to one of _EVALUATORS.
-    evaluates_variable: bool  # It gives one nothing but a local variable, whose text may come from its caller.
 
     @property
     def globals(self) -> set[str]:
@@ -114,15 +99,9 @@ def with_inner(code: CodeType) -> Iterator[CodeType]:
 @functools.lru_cache(4096)
 def uses(code: CodeType) -> Uses:
     """Read from its instructions what some code refers to."""
-    chains, assigned, imports, evaluates = set(), set(), [], False
-    evaluates_variable = False
+    chains, assigned = set(), set()
     for steps in map(_instructions, with_inner(code)):
         for index, step in enumerate(steps):
-            if step.opname in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_GLOBAL") and step.argval in _EVALUATORS:
-                following = steps[index + 1]
-                evaluates |= "CALL" not in following.opname or following.arg != 0  # Torch's `eval()` takes no text.
-                is_variable = following.opname in ("LOAD_FAST", "LOAD_FAST_BORROW", "LOAD_DEREF")
-                evaluates_variable |= is_variable and "CALL" in steps[index + 2].opname
             if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
                 end = index + 1
                 while steps[end].opname in ("LOAD_ATTR", "LOAD_METHOD"):
@@ -130,10 +109,7 @@ def uses(code: CodeType) -> Uses:
                 chains.add(tuple(each.argval for each in steps[index:end]))
             elif step.opname == "STORE_GLOBAL":
                 assigned.add(step.argval)
-            elif step.opname == "IMPORT_NAME":
-                level, names = steps[index - 2].argval, steps[index - 1].argval
-                imports.append(Import("." * level + step.argval, names or ()))
-    return Uses(sorted(chains), assigned, imports, evaluates, evaluates_variable)
+    return Uses(sorted(chains), assigned)
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
@@ -152,25 +128,3 @@ def find_own(module: str) -> importlib.machinery.ModuleSpec | None:
         return None
     places = [str(spec.origin)] if spec.has_location else list(spec.submodule_search_locations or ())
     return spec if places and not all(map(_search.is_installed, places)) else None
-
-
-def is_missing(module: str) -> bool:
-    """Say whether this process could not import a top-level module."""
-    return module not in sys.modules and importlib.util.find_spec(module) is None
-
-
-def compiled(spec: importlib.machinery.ModuleSpec) -> CodeType | None:
-    """Return the code of a module, or None if it has no source."""
-    loader: Any = spec.loader
-    source = loader.get_source(spec.name) if hasattr(loader, "get_source") else None
-    return compile(source, str(spec.origin), "exec", dont_inherit=True) if source else None
-
-
-@functools.lru_cache(256)
-def begins_as_none(module: str, name: str) -> bool:
-    """Say whether the top level of a module assigns None to a global, and nothing else."""
-    spec = find_own(module)
-    code = compiled(spec) if spec else None
-    pairs = itertools.pairwise(_instructions(code) if code else ())
-    values = [value for value, store in pairs if store.opname.startswith("STORE_") and store.argval == name]
-    return bool(values) and all(value.opname in _CONSTANTS and value.argval is None for value in values)

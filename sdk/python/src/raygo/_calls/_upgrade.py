@@ -9,9 +9,9 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
-from raygo._calls import _call, _identity, _notices
+from raygo._calls import _call, _identity
 from raygo._calls._actors import Actor
-from raygo._calls._interface import KEEP, SCRIPT_CLASSES, Interface
+from raygo._calls._interface import DROP, KEEP, SCRIPT_CLASSES, UPGRADE_RULES, Interface
 from raygo._env import _guest, _runtime_env
 from raygo._objects import _session, _values
 from raygo._protocol import _wire
@@ -20,10 +20,11 @@ from raygo.exceptions import RaySystemError
 _QUERY_FIELD = 33
 _CLASS, _ARGS = 1, 2  # of an Upgrade
 _MAX_CODE = 4 << 20  # bytes of the pickled class, which goes into the job's log
-_CODE_LENGTH_OF_0_6 = 16  # of Interface.code
 
 
-def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any], keep: list[str]) -> Actor:
+def upgrade(
+    actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any], keep: list[str], drop: list[str]
+) -> Actor:
     """Move an actor to `cls` in the runtime_env `env`, and return it with its new interface."""
     session, old = _session.current(), actor.interface
     if interface.is_async != old.is_async:
@@ -33,13 +34,13 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         )
     if unknown := interface.groups() - {None, *old.options.get("concurrency_groups", ())}:
         raise ValueError(f"an upgrade cannot add concurrency groups, and the actor lacks {sorted(map(str, unknown))}")
-    if len(old.code) == _CODE_LENGTH_OF_0_6:
-        _notices.warn(
-            f"{old.name} was created by raygo 0.6.0, and keeps that release. Its upgrades do not check the state, and "
-            "can mix up the classes, lambdas and settings in it: check the actor's answers"
+    if old.upgrade_rules != UPGRADE_RULES:
+        raise RaySystemError(
+            f"{old.name} was not upgraded: it keeps the raygo before 0.8.0 that has created it, whose upgrades can "
+            "keep old code unnoticed. Read its state, as with actor.__ray_call__.remote(vars), and give "
+            "that to a new actor"
         )
-    recipes = _identity.recipes(interface.name)
-    meta = interface._replace(options=old.options, code=_identity.of_class(cls), recipes=recipes).encode()
+    meta = interface._replace(options=old.options, code=_identity.of_class(cls)).encode()
     code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
     definition = {
@@ -51,16 +52,9 @@ def upgrade(actor: Actor, cls: type, interface: Interface, env: Mapping[str, Any
         },
         _wire.CLASS_CODE: code,
     }
-    keywords = {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4), KEEP: keep}
+    keywords = {SCRIPT_CLASSES: _classes_of_script(session.inline * 3 // 4), KEEP: keep, DROP: drop}
     arguments, _ = _call.pack(session, (), keywords, None)
-    try:
-        session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})
-    except RaySystemError as error:
-        if "does not know the question" not in str(error):
-            raise
-        raise RaySystemError(
-            f"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and peer {session.peer} does not"
-        ) from None
+    session.query("upgrade", actor.id.hex(), fields={_QUERY_FIELD: {_CLASS: definition, _ARGS: arguments}})
     return Actor(actor.id, meta, actor.ref)
 
 

@@ -238,11 +238,6 @@ def is_copy(cls: type) -> bool:
     return cls in _copies
 
 
-def copies() -> list[type]:
-    """List the classes that this process has got by value."""
-    return list(_copies)
-
-
 def load_sparing(pickled: bytes, classes: list[type]) -> Any:
     """Unpickle a value, and leave these classes as they are although it has copies of them."""
     spared = [cls for cls in classes if cls not in _sent]

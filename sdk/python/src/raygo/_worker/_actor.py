@@ -23,7 +23,7 @@ from raygo._objects._session import Session
 from raygo._platform import _native
 from raygo._protocol import _failures, _wire
 from raygo._worker import _process
-from raygo._worker._checkpoints import ASK_LAST, INDEX, LAST_INDEX, Saver
+from raygo._worker._checkpoints import ASK, ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
 from raygo._worker._method import Call, Constructor, current, prepare_class
@@ -41,7 +41,8 @@ _SHUTDOWN = 30.0  # seconds that running calls may delay an end: raygo.ActorShut
 # The same after an async actor has ended itself. Ray drops its coroutines, so programs leave endless ones running.
 _ASYNC_EXIT = 5.0
 _QUIET_WAIT = 1.0  # seconds that a checkpoint first holds new calls back, for the running ones to end
-_LAST_QUIET_WAIT = 9.0  # seconds more for the checkpoint before a handover, which has few tries
+# Seconds more for the checkpoint before a handover, which has few tries, and for one that follows a try in vain.
+_LONG_QUIET_WAIT = 9.0
 # The seconds between two checks whether the running calls have ended.
 _QUIET_POLL = 0.002
 _MAX_TITLE = 200  # characters
@@ -71,6 +72,7 @@ class Host:
         self.restored = False
         # The seconds for which the next checkpoint holds new calls back. It doubles whenever that was not enough.
         self._quiet_wait = _QUIET_WAIT
+        self._has_waited_in_vain = False  # for the latest checkpoint
         # The type of this actor's calls, which is AsyncCall in an async actor.
         self._kind = Call
         self._main = MainLane()
@@ -254,9 +256,12 @@ class Host:
             # Some settings are context variables, and a chore of the loop does not have the actor's.
             context = self.context.copy() if self._loop else contextvars.copy_context()
             context.run(self.constructor.save, saver, LAST_INDEX if last else INDEX)
-            saver.changed = False
+            saver.changed, saver.failure = False, ""
         except Exception as error:
-            print(f"No checkpoint was saved, and the last one stays: {error}", file=sys.stderr, flush=True)
+            if is_quiet:
+                saver.fail(str(error))
+            if is_quiet and last:  # No further call will fail with it.
+                print(f"raygo: error: {error}. The actor restarts as after a crash", file=sys.stderr, flush=True)
         finally:  # a method may cancel all tasks of its loop
             if last and is_quiet:
                 self._worker.until(self._is_done)
@@ -266,25 +271,55 @@ class Host:
                     saver.asked = ASK_LAST
             pause.set_result(None)
 
+    def rehearse(self, saver: Saver) -> bool:
+        """At the end of a call, find out whether the state can be saved. Return False if other calls prevent that."""
+        from concurrent.futures import Future  # it takes long to import
+
+        pause: Future[None] = Future()
+        with self._worker.lock:
+            is_alone = self._running == 1 and not self._pause
+            if is_alone:
+                self._pause = pause
+        if is_alone:
+            try:
+                saver.rehearse()
+            finally:
+                with self._worker.lock:
+                    self._pause = None
+                pause.set_result(None)
+        elif saver.failure:
+            saver.ask(ASK)
+        if saver.asked:
+            self._worker.tick_soon()  # wakes the main thread
+        return is_alone
+
     async def _await_quiet(self, saver: Saver, last: bool) -> None:
         """Wait until no call runs, or raise TimeoutError.
 
-        The running calls may need one that is held back, so the next try leaves them some time.
+        The running calls may need one that is held back, so the next try leaves them some time. After two tries in
+        vain, new calls fail until the running ones have ended: a crash would lose more than the interval.
         """
-        wait, began = self._quiet_wait + (_LAST_QUIET_WAIT if last else 0.0), time.monotonic()
+        wait = self._quiet_wait + (_LONG_QUIET_WAIT if last or self._has_waited_in_vain else 0.0)
+        began = time.monotonic()
         while self._running:
             if self._is_done() or time.monotonic() - began > wait:
                 self._quiet_wait = min(2 * wait, _SHUTDOWN)
                 rest = _QUIET_WAIT if last or saver.asked == ASK_LAST else self._quiet_wait
                 saver.not_before = time.monotonic() + rest
                 _later(rest, self._worker.tick_soon)
-                raise TimeoutError(
-                    f"some call has run for over {wait:g} s, and an actor can be saved only between calls"
-                )
+                with self._worker.lock:
+                    if self._has_waited_in_vain and self._running and not last:
+                        saver.fail(
+                            f"no checkpoint of {self._options[_wire.ACTOR_CLASS]} can be saved while a call runs, and "
+                            f"one has run for over {wait:g} s. Split it into shorter calls, or choose a longer interval"
+                        )
+                self._has_waited_in_vain = True
+                raise TimeoutError
             if self._loop:
                 await self._loop.sleep(_QUIET_POLL)
             else:
                 time.sleep(_QUIET_POLL)
+        self._has_waited_in_vain = False
 
     def _is_done(self) -> bool:
         """Say whether to stop serving: the connection is over, or the actor is ending and waits for no more calls."""
@@ -351,6 +386,10 @@ class Host:
         with worker.lock:
             self._forget(call)
             self._running -= 1
+            if self._has_waited_in_vain and not self._running and self.saver:
+                self._has_waited_in_vain = False
+                self.saver.recover()
+                more = True  # The tick sends the Result, and wakes the main thread.
             worker.unsent += self._early_failure(call) if call.exits else result
         call.release()
         if more or self._ending:
@@ -379,6 +418,8 @@ class Host:
         """Queue a call. `resume` tells a generator how far earlier attempts came."""
         call = self._kind(self._worker, payload, self._classes, self._functions)
         call.constructor, call.saver = self.constructor, self.saver
+        if self.saver:
+            call.rehearse = self.rehearse
         self._calls[call.mark] = call
         if call.cls.streams:
             resume(call)

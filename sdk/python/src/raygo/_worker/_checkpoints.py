@@ -9,7 +9,7 @@ import sys
 import time
 from typing import Any
 
-from raygo._calls._interface import READ_ONLY, parse
+from raygo._calls._interface import READ_ONLY
 from raygo._objects import _store, _values
 from raygo._objects._attempt import Definition
 from raygo._objects._refs import ObjectRef, ids_in
@@ -18,19 +18,12 @@ from raygo._protocol import _wire
 from raygo._protocol._arena import aligned
 
 INDEX, LAST_INDEX = 0xFFFF_FFFC, 0xFFFF_FFFB  # raygo.CheckpointIndex and LastCheckpointIndex
-ASK_LAST = 2  # raygo.AskLastCheckpoint
+ASK, ASK_LAST = 1, 2  # raygo.AskCheckpoint and AskLastCheckpoint
 _INLINE = struct.Struct("<IBBI")  # an outcome's index, kind, format and length
 
 
-def own_class() -> type:
-    """Stand for the actor's class in a checkpoint of 0.3.0. Those name this function, so it must not move."""
-    from raygo._worker._state import _rebuild
-
-    return _rebuild.own_class()
-
-
 def from_store(ref: ObjectRef[Any]) -> Any:
-    """Stand for a large state in a checkpoint. Stored checkpoints name this function, so it must not move."""
+    """Stand for a large state in a checkpoint."""
     from raygo._worker._state import _rebuild
 
     ((data, buffers, _),) = _store.get(ref._entry.session, [ref], None)
@@ -64,12 +57,16 @@ class Saver:
         # The time by monotonic() from which a checkpoint may hold calls back, after one has done so in vain.
         self.not_before = 0.0
         self.changed = False  # a call may have changed the instance since the last checkpoint
-        # Whether each method that has run is marked read-only, by its name.
+        # With an interval: why the latest checkpoint has failed, or "". Calls fail with it, so that no crash loses
+        # more than the interval unnoticed. It has held since `failed_at`, by monotonic_ns().
+        self.failure, self.failed_at = "", 0
+        self._called: set[str] = set()  # the names of the methods that have run
+        # Whether each method that was called is marked read-only, by its name.
         self._read_only: dict[str, bool] = {}
 
     def ask(self, what: int) -> None:
         """Note the peer's request for a checkpoint."""
-        self.asked = what
+        self.asked = max(self.asked, what)
         if what == ASK_LAST:
             self.not_before = 0.0
 
@@ -90,34 +87,59 @@ class Saver:
         from raygo._worker._state._snapshot import State
 
         code = definition.signature, sorted(definition.options.get(_wire.ENV, {}).items())  # those name its modules
-        recipes = dict(parse(definition.options[_wire.ACTOR][_wire.META]).recipes)
-        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8], recipes)
+        self._state = State(cls, hashlib.sha256(ascii(code).encode()).digest()[:8])
 
     def restore(self, cls: type, checkpoint: bytes, keywords: dict[str, Any]) -> Any:
         """Return the instance that a checkpoint has. `keywords` are those of the constructor's call."""
         try:
             return self._state.restore(checkpoint, keywords)
         except Exception as error:
-            raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {error!r}") from error
+            why = f"{type(error).__name__}: {error}"
+            raise RuntimeError(f"{cls.__name__} cannot be restored from its checkpoint: {why}") from error
 
-    def needed_after(self, name: str, method: Any) -> bool:
-        """Note that a method has run, and say whether its result needs a checkpoint."""
+    def is_read_only(self, name: str, method: Any) -> bool:
+        """Say whether a method is marked read-only."""
         read_only = self._read_only.get(name)
         if read_only is None:
             marked = any(getattr(layer, READ_ONLY, False) for layer in (method, inspect.unwrap(method)))
             read_only = self._read_only[name] = marked or name.endswith(".__ray_ready__")
-            self._state.need_audit()
-        if not read_only:
-            self.changed = True
-        return self.each_call and not read_only
+        return read_only
+
+    def note_call(self, name: str) -> bool:
+        """Note that a method has run that is not read-only. Say whether it was its first call."""
+        self.changed = True
+        if name in self._called:
+            return False
+        self._called.add(name)
+        self._state.need_audit()
+        return True
+
+    def fail(self, why: str) -> None:
+        """Note that a checkpoint has failed."""
+        if not self.failure:
+            self.failed_at = time.monotonic_ns()
+        self.failure = why
+
+    def recover(self) -> None:
+        """Note that the cause of `failure` is gone, and make up for the checkpoint."""
+        if self.failure:
+            self.failure, self.not_before = "", 0.0
+            self.ask(ASK)
+
+    def rehearse(self) -> None:
+        """Find out whether a checkpoint would fail, without sending one."""
+        try:
+            self._state.save(self.instance)
+        except TypeError as error:
+            self.fail(str(error))
+        else:
+            self.recover()
 
     def save(self, index: int, keep: list[ObjectRef[Any]]) -> bytes:
         """Return a checkpoint, encoded as the outcome with this index for a Result or a Yield frame.
 
         The refs that are added to `keep` must live until that frame is queued.
         """
-        if index == LAST_INDEX:
-            self._state.need_audit()
         state, refs = self._state.save(self.instance, index == LAST_INDEX)
         data, buffers = (state, []) if isinstance(state, bytes) else self._join(state)
         if buffers or len(data) > self._worker.inline_limit:

@@ -24,6 +24,7 @@ class Call(Task):
 
     constructor: Attempt
     saver: Saver | None = None
+    rehearse: Callable[[Saver], bool]  # see `Host.rehearse`
     taken = False  # a lane has taken it from its queue; guarded by the lock
     exits = False  # it has ended the actor, so it fails as the actor does
 
@@ -49,14 +50,23 @@ class Call(Task):
             raise error
         if self.cancelled:
             error = TaskCancelledError("the call was cancelled")
+        saver = self.saver if self.saver and not self.exits and self._may_change(self.saver) else None
+        is_first = saver is not None and saver.note_call(self.cls.function)
+        if saver and not saver.each_call and (is_first or saver.failure):
+            is_concerned = self.rehearse(saver) or start > saver.failed_at
+            if saver.failure and is_concerned and error is None:
+                self._drop_outcomes()
+                error = TypeError(f"the call has run, but {saver.failure}")
         status = _wire.STATUS_OK if error is None or self.exits else self._fail(error)
-        saver, function = self.saver, self.function
-        if saver and function and not self.exits and saver.needed_after(self.cls.function, function.call):
+        if saver and saver.each_call:
             try:
                 self._outcomes.append(saver.save(INDEX, self._refs))
             except Exception as unsaved:
                 self._outcomes.append(self._unsaved(INDEX, unsaved))
         return self._result(status, start)
+
+    def _may_change(self, saver: Saver) -> bool:
+        return self.function is not None and not saver.is_read_only(self.cls.function, self.function.call)
 
     def _unsaved(self, index: int, error: Exception) -> bytes:
         """Return the outcome that says why there is no checkpoint."""

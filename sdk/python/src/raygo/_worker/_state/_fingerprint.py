@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextvars
 import pickle
+import sys
 import zlib
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, NamedTuple
@@ -12,15 +13,13 @@ from raygo._calls._own_code import fields_of
 from raygo._worker._state import _memory
 from raygo._worker._state._code import Code
 
-MAX_BYTES = 32 << 20  # of a value that are looked at
-
 # The values of these packages are data. Of other libraries' objects only the public attributes count, since the others
 # are mostly caches and connections.
 _DATA = frozenset(
     "_io _random array builtins collections datetime decimal fractions itertools numpy pandas random torch".split()
 )
 # The objects of these packages belong to the process.
-_OPAQUE = frozenset("_thread asyncio concurrent functools logging os ray raygo threading typing weakref".split())
+_OPAQUE = frozenset("_thread asyncio concurrent functools logging os ray raygo threading tqdm typing weakref".split())
 
 
 class Fingerprint(NamedTuple):
@@ -36,10 +35,8 @@ class _Sink:
 
     def write(self, data: Any) -> None:
         raw = pickle.PickleBuffer(data).raw()
-        self.checksum = zlib.crc32(raw[:MAX_BYTES], self.checksum)
+        self.checksum = zlib.crc32(raw, self.checksum)
         self.size += len(raw)
-        if self.size > MAX_BYTES:
-            raise OverflowError
 
 
 class _Pickler(pickle.Pickler):
@@ -52,7 +49,7 @@ class _Pickler(pickle.Pickler):
         if value is tuple:
             return NotImplemented
         if kind is FunctionType:
-            return _standing_for(id(value.__code__))
+            return _standing_for(hash(value.__code__))
         if kind is object or issubclass(kind, (type, ModuleType)):
             return _standing_for(id(value))
         try:
@@ -96,7 +93,7 @@ def of(value: Any, code: Code) -> Fingerprint:
     try:
         pickler.dump(value)
     except RecursionError:  # where that happens depends on the caller
-        return Fingerprint(0, MAX_BYTES)
-    except (OverflowError, RuntimeError, pickle.PicklingError):  # it is too large, or a thread is changing it
+        return Fingerprint(0, sys.maxsize)
+    except (RuntimeError, pickle.PicklingError):  # a thread is changing it
         pass
     return Fingerprint(sink.checksum, sink.size)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from typing import Any
 
 from raygo._env import _search
+from raygo._worker._state import _folders
 
 # Each logger's level, whether it propagates, and its handlers, by its name.
 Loggers = dict[str, tuple[int, bool, list[Any]]]
@@ -33,11 +35,20 @@ def _describe(logging: Any, handler: Any) -> Any:
     options = handler.level, handler.formatter, list(handler.filters)
     if type(handler) is logging.NullHandler:
         return type(handler), (), *options
-    if type(handler) is logging.FileHandler:
-        return type(handler), (handler.baseFilename, "a", handler.encoding), *options
+    if (arguments := _arguments_after_file(handler)) is not None:
+        return type(handler), (_folders.relative(handler.baseFilename), *arguments), *options
     if type(handler) is logging.StreamHandler and handler.stream in (sys.stdout, sys.stderr):
         return type(handler), ("stdout" if handler.stream is sys.stdout else "stderr",), *options
     return handler
+
+
+def _arguments_after_file(handler: Any) -> tuple[Any, ...] | None:
+    match f"{type(handler).__module__}.{type(handler).__name__}":
+        case "logging.FileHandler" | "logging.handlers.WatchedFileHandler":
+            return "a", handler.encoding
+        case "logging.handlers.RotatingFileHandler":
+            return "a", handler.maxBytes, handler.backupCount, handler.encoding
+    return None
 
 
 def changes(first: Loggers, now: Loggers) -> Loggers:
@@ -56,7 +67,11 @@ def write(logging: Any, loggers: Loggers) -> None:
 
 
 def _make(logging: Any, cls: Any, args: Any, level: int, formatter: Any, filters: list[Any]) -> Any:
-    handler = cls(getattr(sys, args[0])) if cls is logging.StreamHandler else cls(*args)
+    if issubclass(cls, logging.FileHandler):
+        folder, name = os.path.split(args[0])
+        handler = cls(os.path.join(_folders.made(folder), name), *args[1:])
+    else:
+        handler = cls(*(getattr(sys, stream) for stream in args))
     handler.setLevel(level)
     handler.setFormatter(formatter)
     handler.filters = filters

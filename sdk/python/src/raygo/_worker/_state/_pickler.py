@@ -14,20 +14,17 @@ import pickle
 import pkgutil
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from types import CellType, FunctionType, MappingProxyType, ModuleType
 from typing import Any, NamedTuple
 
-import cloudpickle
-
-from raygo._calls import _class_data
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
 from raygo._objects._refs import ObjectRef, pickling
-from raygo._worker._state import _manifest, _memory, _names, _rebuild
+from raygo._worker._state import _manifest, _memory, _outline, _rebuild
 from raygo._worker._state._code import Code
-from raygo._worker._state._losses import Loss
 from raygo._worker._state._rebuild import Call
+from raygo._worker._state._unsaved import Loss, Suspects
 
 Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
@@ -57,7 +54,7 @@ class Pickled(NamedTuple):
     buffers: list[pickle.PickleBuffer]
     refs: list[ObjectRef[Any]]
     table: _memory.Table | None
-    suspects: dict[Loss, list[Any]]
+    suspects: Suspects
 
 
 class Pickler(_values.Pickler):
@@ -69,37 +66,33 @@ class Pickler(_values.Pickler):
         self._code = code
         self._manifest = manifest
         self._rules: dict[type, Rule | None] = {}
-        # Whether to add nothing to what pickle itself would save of a value.
-        self._is_plain = False
-        # The user's importable classes that were met, and that `code` does not know.
-        self.unknown: set[str] = set()
+        self._is_last = False
         self._met: dict[type, bool] = {}  # says of each importable class that was met whether it is the user's
         self._reset()
 
     def _reset(self) -> None:
         self._buffers: list[pickle.PickleBuffer] = []
-        self._used = _manifest.Used(set(), set(), set(), set(), set())
-        self._replaced: list[Any] = []  # the classes whose names belong to others
+        # The user's classes that the pickle refers to, by label or by name.
+        self._loaded: set[type] = set()
+        self._importable: set[type] = set()
+        self._twins: list[Any] = []  # see `_outline.before_slots`
         self._table: _memory.Table | None = None
-        self._suspects: dict[Loss, list[Any]] = {}
+        self._suspects: Suspects = {}
         self._private: dict[int, Any] = {}  # the arrays that must share no memory, by id()
 
-    def pickle(
-        self, value: Any, plain: bool = False, among: set[int] | None = None, variables: Iterable[str] = ()
-    ) -> Pickled:
+    def pickle(self, value: Any, is_last: bool = False, among: set[int] | None = None) -> Pickled:
         """Pickle a value. Of the id()s in `among`, only those are left whose objects are in the pickle.
 
-        `variables` has the labels of those that the value assigns.
+        The last checkpoint of an incarnation also has the code of its lambdas and closures, for an upgrade to keep.
         """
         refs: list[ObjectRef[Any]] = []
         pickling.refs = refs
-        self._is_plain = plain
+        self._is_last = is_last
         try:
             self.dump(value)
             if among:
                 among.intersection_update(self.memo.copy())
-            self._used.variables.update(variables)
-            self._file.write(self._manifest.end(self._used))
+            self._file.write(self._manifest.end(self._loaded, self._importable, is_last))
             return Pickled(self._file.getvalue(), self._buffers, refs, self._table, self._suspects)
         finally:
             pickling.refs = None
@@ -109,10 +102,10 @@ class Pickler(_values.Pickler):
             self._file.seek(0)
             self._file.truncate()
 
-    def can_pickle(self, value: Any, plain: bool = False) -> bool:
+    def can_pickle(self, value: Any) -> bool:
         """Say whether `pickle` takes a value."""
         try:
-            self.pickle(value, plain)
+            self.pickle(value)
         except Exception:
             return False
         return True
@@ -120,8 +113,6 @@ class Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""
         kind = type(value)
-        if self._is_plain and not issubclass(kind, (type, enum.Enum)):
-            return super().reducer_override(value)
         try:
             rule = self._rules[kind]
         except KeyError:
@@ -161,6 +152,8 @@ class Pickler(_values.Pickler):
             return None
         if self._code.is_own(kind.__module__):
             return self._rule_of_own(kind, base)
+        if base is object and hasattr(kind, "__getattr__"):  # Pickle could not load it. A progress bar has one.
+            return functools.partial(self._filled, base)
         return self._marker if base is object and kind.__init__ is object.__init__ else None
 
     def _rule_of_library(self, kind: type, author: str) -> Rule | None:
@@ -192,88 +185,56 @@ class Pickler(_values.Pickler):
             return functools.partial(self._filled, base)
         if kind.__hash__ not in (None, object.__hash__):
             return self._hashable
-        if any(type(each) is kind for each in self._code.objects.values()):
-            return lambda value: self._filled(base, value) if id(value) in self._code.labels else NotImplemented
+        if any(type(each) is kind for each in list(self._code.objects.values())):
+            return lambda value: self._filled(base, value) if id(value) in self._code.loaded else NotImplemented
         return None
 
     def _hashable(self, value: Any) -> Any:
         is_flat = hasattr(value, "__dict__") and _values.SCALARS.issuperset(map(type, vars(value).values()))
-        return NotImplemented if is_flat and id(value) not in self._code.labels else self._filled(object, value)
+        return NotImplemented if is_flat and id(value) not in self._code.loaded else self._filled(object, value)
 
     def _filled(self, base: type, value: Any) -> Any:
         fields = fields_of(value)
         early = {name: fields.pop(name) for name, item in list(fields.items()) if _is_constant(item)}
-        made = type(value), base, self._label(value) if id(value) in self._code.labels else None, early
+        made = type(value), base, self._code.loaded.get(id(value)), early
         is_own_dict = type(value).__dictoffset__ and vars(value) is value
         state = base, None if is_own_dict else fields, _ITEMS[base](value)
         return _rebuild.instance, made, state, None, None, _rebuild.fill
-
-    def _label(self, value: Any) -> str:
-        label = self._code.labels[id(value)]
-        self._used.objects.add(label)
-        return label
 
     def _class(self, cls: type) -> Any:
         code = self._code
         if cls is code.cls:
             return _rebuild.own_class, ()
-        has_lost_name = self._met.get(cls) and not _reducers.has_name(cls)  # as after a reload
-        if has_lost_name:
-            self._suspect(Loss.REPLACED, cls)
-        if has_lost_name or cls not in self._met:
-            if self._is_remade(cls):
-                return _as_unmatched("", _reducers.of_class(cls, cloudpickle.cloudpickle._dynamic_class_reduce(cls)))
+        if cls not in self._met:
             is_loaded = id(cls) in code.loaded and code.is_intact(cls)
             if is_loaded and not _reducers.has_name(cls):
-                return _rebuild.loaded, (self._label(cls),)
+                self._loaded.add(cls)
+                return _rebuild.loaded, (code.loaded[id(cls)],)
             reduced = NotImplemented if is_loaded else super().reducer_override(cls)
             if reduced is not NotImplemented:
                 return self._copied_class(cls, reduced)
             self._met[cls] = code.is_own(cls.__module__)
-            if self._met[cls] and not is_loaded:
-                self.unknown.add(f"{cls.__module__}:{cls.__qualname__}")
         if self._met[cls]:
-            self._used.importable.add(cls)
+            self._importable.add(cls)
         return NotImplemented
 
-    def _is_remade(self, cls: type) -> bool:
-        """Say whether the actor has made an enum or a named tuple under a global's name, which finds another."""
-        if cls in _rebuild.unmatched:
-            return not _rebuild.unmatched[cls]
-        code, label = self._code, _names.of_definition(cls)
-        if not issubclass(cls, (enum.Enum, tuple)) or id(cls) in code.labels or label not in code.variables:
-            return False
-        first = code.objects.get(label)
-        is_equal = isinstance(first, type) and _members_of(first) == _members_of(cls)
-        return not _reducers.is_copy(cls) and not is_equal
-
     def _copied_class(self, cls: type, reduced: Any) -> Any:
-        if len(reduced) < 6 or not self._code.is_own(cls.__module__) or cls in self._replaced:
+        code = self._code
+        if len(reduced) < 6 or not code.is_own(cls.__module__) or cls in self._twins:
             return reduced
-        self._replaced.append(_names.predecessor(cls))
-        if cls in _rebuild.unmatched:
-            return _as_unmatched(_rebuild.unmatched[cls], reduced)
-        outline = _names.outline(cls)
-        namesake = self._code.objects.get(_names.of_definition(cls))
-        has_same_name = isinstance(namesake, type) and _reducers.full_name(namesake) == outline.defined_as
-        is_named_so = has_same_name and outline.has_certain_name
-        is_made_later = id(cls) not in self._code.loaded and not _reducers.is_copy(cls)
-        if is_made_later and (id(cls) in self._code.labels or is_named_so):
-            self._suspect(Loss.REPLACED if outline.has_certain_name else Loss.CLASS, cls)
-            return _as_unmatched(f"{cls.__module__}.{outline.variable or cls.__name__}", reduced)
-        self._used.copied.add(outline.defined_as)
-        # A later walk also meets callers' classes, and no path leads to those that a function has made.
-        walked = self._code.labels if outline.has_path else self._code.loaded
-        is_of_code = id(cls) in walked or is_named_so
-        made = outline, is_of_code, *reduced[:2]
+        self._twins.append(_outline.before_slots(cls))
+        if id(cls) in code.labels and id(cls) not in code.loaded and not _reducers.is_copy(cls):
+            self._suspect(Loss.CLASS, cls)
+        made = _outline.of(cls), *reduced[:2]
         return _rebuild.copied_class, made, (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _function(self, function: FunctionType) -> Any:
         if function.__globals__ is vars(_rebuild):
             return NotImplemented
         loaded = self._code.loaded
-        if id(function) in loaded and not _reducers.has_name(function):
-            return _rebuild.loaded, (self._label(function),)
+        label = loaded.get(id(function))
+        if label and not _reducers.has_name(function) and not (self._is_last and "<" in label):
+            return _rebuild.loaded, (label,)
         reduced = super().reducer_override(function)
         if reduced is NotImplemented or reduced[0].__name__ != "_make_function":
             return reduced
@@ -282,26 +243,24 @@ class Pickler(_values.Pickler):
         slots = reduced[2][1]
         slots["__closure__"] = None
         if id(function.__globals__) in loaded:
-            names = Call(_rebuild.loaded, self._label(function.__globals__))
-            self._used.needs.update((loaded[id(function.__globals__)], each) for each in slots["__globals__"])
+            names = Call(_rebuild.loaded_globals, loaded[id(function.__globals__)])
             slots["__globals__"] = {}
         made = reduced[0], (code, names, name, defaults, function.__closure__)
-        original = self._code.objects.get(_names.of_definition(function))
-        if type(original) is FunctionType and original.__code__ == code and function.__qualname__.isidentifier():
-            state = reduced[5], reduced[2]
-            return _rebuild.copied_function, (self._label(original), *made), state, None, None, _rebuild.fill_copy
-        return *made, *reduced[2:]
+        if not self._code.is_own(function.__globals__.get("__name__")):
+            return *made, *reduced[2:]
+        return _rebuild.copied, (label, *made), (reduced[5], reduced[2]), None, None, _rebuild.fill_copy
 
     def _cell(self, cell: CellType) -> Any:
-        if id(cell) in self._code.loaded:
-            return _rebuild.loaded, (self._label(cell),)
-        value = contents(cell)
-        return _rebuild.cell, (), None if value is ABSENT else (value,), None, None, _rebuild.fill_cell
+        label, value = self._code.loaded.get(id(cell)), contents(cell)
+        if label and not self._is_last:
+            return _rebuild.loaded, (label,)
+        state = _rebuild.fill_cell, () if value is ABSENT else (value,)
+        return _rebuild.copied, (label, _rebuild.cell, ()), state, None, None, _rebuild.fill_copy
 
     def _marker(self, value: Any) -> Any:
         kind: Any = type(value)
-        if id(value) in self._code.labels:
-            return _rebuild.instance, (kind, object, self._label(value), {})
+        if id(value) in self._code.loaded:
+            return _rebuild.instance, (kind, object, self._code.loaded[id(value)], {})
         found = _markers(kind, len(sys.modules)).get(id(value))
         return (_rebuild.marker, (found[0], kind)) if found and not fields_of(value) else NotImplemented
 
@@ -338,19 +297,9 @@ class Pickler(_values.Pickler):
         return _rebuild.as_subclass, made, fields_of(array), None, None, _rebuild.set_fields
 
     def _memmap(self, array: Any) -> Any:
-        if array.mode not in ("r+", "w+"):
-            return NotImplemented
-        self._suspect(Loss.MEMMAP, array)
-        if not array.filename:
-            return super().reducer_override(array)
-        ndarray = sys.modules["numpy"].ndarray
-        whole = array
-        while isinstance(whole.base, ndarray):
-            whole = whole.base
-        copy = array.view(ndarray)
-        self._private[id(copy)] = copy
-        start = _memory.address_of(array) - _memory.address_of(whole)
-        return _rebuild.mapped, (copy, str(array.filename), array.offset, whole.nbytes, start, array.strides)
+        if array.mode in ("r+", "w+"):
+            self._suspect(Loss.MAPPING, array)
+        return super().reducer_override(array)
 
     def _of_pandas(self, value: Any) -> Any:
         """Frames share memory only until one is written to, and their pickles do not say which do."""
@@ -383,11 +332,6 @@ class Pickler(_values.Pickler):
         return *optimizer.__reduce_ex__(5)[:2], fields
 
 
-def _as_unmatched(name: str, reduced: Any) -> Any:
-    """Amend the reduction of a class for which no class of the code can stand."""
-    return _rebuild.unmatched_class, (name, *reduced[:2]), *reduced[2:]
-
-
 def _member(value: Any) -> Any:
     """Pickle would save the value of an enum's member, which `auto()` takes from its position."""
     members = type(value).__members__
@@ -396,13 +340,6 @@ def _member(value: Any) -> Any:
     names = [name for name, flag in members.items() if isinstance(value, enum.Flag) and flag and flag in value]
     is_whole = names and functools.reduce(operator.or_, map(members.get, names)) == value
     return (_rebuild.member, (type(value), *names)) if is_whole else NotImplemented
-
-
-def _members_of(cls: Any) -> bytes:
-    """Hash the members of an enum with their values, or the fields of a named tuple with their defaults."""
-    if issubclass(cls, enum.Enum):
-        return _class_data.digest([(name, member._value_) for name, member in cls.__members__.items()])
-    return _class_data.digest([getattr(cls, "_fields", None), getattr(cls, "_field_defaults", None)])
 
 
 def _with_fields(value: Any) -> Any:

@@ -1,13 +1,11 @@
-"""What the pickle of a checkpoint calls when it is loaded. Stored checkpoints name these, so they must not move."""
+"""What the pickle of a checkpoint calls when it is loaded."""
 
 from __future__ import annotations
 
 import functools
 import importlib
 import operator
-import os
 import pkgutil
-import weakref
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from types import CellType
@@ -21,8 +19,8 @@ arrays: list[Any] = []
 loads: Callable[[Any, Any], Any] = NotImplemented  # takes a pickle with its manifest, and its buffers
 upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoint
 
-# What `unmatched_class` has made, with its name. The next checkpoint must not take it for a caller's class.
-unmatched: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
+# What was found in the running code although the pickle has a copy, by id(). It must not get the copy's content.
+spared: dict[int, Any] = {}
 
 
 class Call:
@@ -42,8 +40,6 @@ class Parts(NamedTuple):
     buffers: list[Any]  # of that pickle
     arrays: list[Any]  # to which it refers by `array`
     settings: dict[str, bytes]  # see `Settings.changed`
-    late: list[str]  # see `Code.late`
-    told: set[str]  # see `Losses.told`
 
 
 def last(*values: Any) -> Any:
@@ -53,7 +49,10 @@ def last(*values: Any) -> Any:
 
 def assign(label: str, value: Any) -> None:
     """Set a variable of the code."""
-    (upgrade or code).assign(label, value)
+    if upgrade:
+        upgrade.assign(label, value)
+    elif not code.assign(label, value):
+        raise LookupError(f"the saved variable {label} has no place in the code")
 
 
 def own_class() -> type:
@@ -62,40 +61,41 @@ def own_class() -> type:
 
 
 def loaded(label: str) -> Any:
-    """Return a class, a function, a cell or the globals that came with the actor's class."""
+    """Return a class, a function or a cell that came with the actor's class."""
     return upgrade.find(label) if upgrade else code.objects[label]
 
 
-def copied_class(outline: Any, is_of_code: bool, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin a class that was saved with its methods. New code has its own."""
-    found = upgrade.namesake(outline, is_of_code) if upgrade else None
-    return make(*args) if found is None else found
+def loaded_globals(label: str) -> Any:
+    """Return the globals of a module, or those that came with the actor's class."""
+    return upgrade.globals(label) if upgrade else code.objects[label]
 
 
-def unmatched_class(name: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin a class that stays as it was saved. It has a name if the user may expect it to follow upgrades."""
-    if upgrade and name:
-        upgrade.check_unmatched(name)
-    cls = make(*args)
-    unmatched[cls] = name
+def copied_class(outline: Any, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin a class of the user's that was saved with its code. New code has its own."""
+    if not upgrade:
+        return make(*args)
+    cls, is_new = upgrade.copied_class(outline, lambda: make(*args))
+    if is_new:
+        spared[id(cls)] = cls
     return cls
 
 
-def copied_function(label: str, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
-    """Begin a caller's copy of a function that the actor's code has too. New code has its own."""
-    return upgrade.function(label) if upgrade else make(*args)
+def copied(label: str | None, make: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+    """Begin a function of the user's, or a cell. If it has a label, only other code needs the copy."""
+    if label and not upgrade:
+        return spared.setdefault(id(code.objects[label]), code.objects[label])
+    made = make(*args)
+    if upgrade and type(made) is not CellType:
+        upgrade.note_function(made)
+    return made
 
 
 def fill_copy(value: Any, how: tuple[Callable[[Any, Any], object], Any]) -> None:
-    """Complete what `copied_class` or `copied_function` has begun."""
-    if not _is_of_new_code(value):
+    """Complete what `copied_class` or `copied` has begun."""
+    if id(value) not in spared:
         how[0](value, how[1])
     elif issubclass(type(value), type):
         upgrade.note_replaced(value, how[1])
-
-
-def _is_of_new_code(value: Any) -> bool:
-    return upgrade is not None and id(value) in upgrade.untouched
 
 
 def member(cls: Any, *names: str) -> Any:
@@ -108,19 +108,16 @@ def member(cls: Any, *names: str) -> Any:
 
 def instance(cls: type, base: Any, label: str | None, early: dict[str, Any]) -> Any:
     """Return the code's object of this label, or else an empty one, with the attributes that its hash may need."""
-    found = upgrade.instance(cls, label) if upgrade and label else code.objects.get(label or "")
+    found = code.objects.get(label) if label and not upgrade else None
     if type(found) is not cls:
         found = base.__new__(cls)
-    if not _is_of_new_code(found):
-        set_fields(found, early)
-    return found
+    set_fields(found, early)
+    return upgrade.instance(label, found) if upgrade and label else found
 
 
 def fill(value: Any, state: tuple[Any, dict[str, Any] | None, Any]) -> None:
     """Give an object its attributes, and the items of its built-in base. No method of its own class runs."""
     base, fields, items = state
-    if _is_of_new_code(value):
-        return
     if fields is None:  # its items are its attributes
         object.__setattr__(value, "__dict__", value)
     else:
@@ -164,9 +161,10 @@ def cell() -> CellType:
     return CellType()
 
 
-def fill_cell(cell: CellType, state: tuple[Any]) -> None:
-    """Set the variable of a closure."""
-    (cell.cell_contents,) = state
+def fill_cell(cell: CellType, state: tuple[Any, ...]) -> None:
+    """Set the variable of a closure, if it has a value."""
+    if state:
+        (cell.cell_contents,) = state
 
 
 def array(index: int) -> Any:
@@ -189,19 +187,6 @@ def as_subclass(plain: Any, cls: type) -> Any:
 def masked(data: Any, mask: Any, fill_value: Any, hard_mask: bool) -> Any:
     """Return a masked array on the memory of its data and its mask."""
     return importlib.import_module("numpy.ma").MaskedArray(data, mask, fill_value=fill_value, hard_mask=hard_mask)
-
-
-def mapped(copy: Any, file: str, offset: int, size: int, start: int, strides: Any) -> Any:
-    """Map the file of a numpy.memmap again. Where it is missing, the saved values can still be read."""
-    numpy = importlib.import_module("numpy")
-    if not os.access(file, os.W_OK) or os.path.getsize(file) < offset + size:
-        view = copy.view(numpy.memmap)
-        view.flags.writeable = False
-        return view
-    whole = numpy.memmap(file, "u1", "r+", offset, (size,))
-    view = numpy.ndarray.__new__(numpy.memmap, copy.shape, copy.dtype, whole, start, strides)
-    vars(view).update(vars(whole))
-    return view
 
 
 def storage_in(block: Any, offset: int, size: int, shared: bool) -> Any:

@@ -13,9 +13,8 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raygo._objects import _values
-from raygo._worker._state import _logging, _memory
+from raygo._worker._state import _folders, _logging, _memory, _unsaved
 from raygo._worker._state._code import Code
-from raygo._worker._state._losses import Losses
 
 
 class _Kind(enum.Enum):
@@ -23,7 +22,7 @@ class _Kind(enum.Enum):
     GENERATOR = enum.auto()
     # It is watched only if the actor's own code names it. Libraries change it too, and do so again at their import.
     VALUE = enum.auto()
-    # The same, but setting it twice does harm. So it is left to a __setstate__ that names it.
+    # The same, but it is set once more after __setstate__, which may have repeated the actor's change.
     EFFECT = enum.auto()
 
 
@@ -83,15 +82,8 @@ def _set_variables(_os: Any, changed: dict[bytes, bytes | None]) -> None:
         time.tzset()
 
 
-def _relative(first: str, now: str) -> str:
-    """The job's folder has another path at each peer."""
-    return now.removeprefix(os.path.join(first, ""))
-
-
 def _enter(_os: Any, folder: str) -> None:
-    if not os.path.isabs(folder):
-        os.makedirs(folder, exist_ok=True)
-    os.chdir(folder)
+    os.chdir(_folders.made(folder))
 
 
 def _added_entries(first: list[str], now: list[str]) -> list[tuple[int, str]]:
@@ -123,7 +115,6 @@ def _set_filters(warnings: Any, filters: list[Any]) -> None:
 
 _SEEDS = r"(?i).*seed.*|set_?state|set_rng_state"
 
-# Stored checkpoints have these names.
 _SETTINGS = {
     "the generator of random": _Setting(
         "random", _SEEDS, lambda m: m.getstate(), lambda m, state: m.setstate(state), _Kind.GENERATOR
@@ -133,7 +124,9 @@ _SETTINGS = {
     "os.environ": _Setting(
         "os", "environb?|load_dotenv", lambda m: m.environ._data.copy(), _set_variables, changes=_changed_variables
     ),
-    "the working folder": _Setting("os", "chdir", lambda m: m.getcwd(), _enter, _Kind.EFFECT, _relative),
+    "the working folder": _Setting(
+        "os", "chdir", lambda m: m.getcwd(), _enter, _Kind.EFFECT, lambda _, now: _folders.relative(now)
+    ),
     "the umask": _Setting("os", "umask", _umask, lambda m, mask: m.umask(mask), is_costly=True),
     "sys.path": _Setting("sys", "sys|addsitedir", lambda m: list(m.path), _add_entries, changes=_added_entries),
     "the recursion limit": _pair("sys", "getrecursionlimit", "setrecursionlimit"),
@@ -183,8 +176,8 @@ _SETTINGS = {
 class Settings:
     """Watches the settings of an actor's process."""
 
-    def __init__(self, code: Code, losses: Losses) -> None:
-        self._losses = losses
+    def __init__(self, code: Code) -> None:
+        self._code = code
         # The pickles of those that have changed, by name.
         self.changed: dict[str, bytes] = {}
         self._watched: dict[str, _Setting] = {}
@@ -192,8 +185,6 @@ class Settings:
         self._first: dict[str, Any] = {}
         for name, setting in _SETTINGS.items():
             is_named = _names(code.words, setting)
-            if setting.kind is _Kind.EFFECT and _names(code.restoring_words, setting):
-                continue
             if is_named or setting.kind is _Kind.GENERATOR:
                 self._watched[name] = setting
             if is_named and not setting.is_costly:
@@ -209,7 +200,7 @@ class Settings:
             try:
                 self._update(name, self._watched[name])
             except Exception as error:
-                self._give_up(name, f"cannot be saved ({error})")
+                self._give_up(name, error)
 
     def _update(self, name: str, setting: _Setting) -> None:
         module = sys.modules.get(setting.module)
@@ -220,9 +211,7 @@ class Settings:
         if now == self._last.setdefault(name, now):
             return
         if setting.write is None:
-            self._give_up(name, "was set, and a restore does not run the constructor")
-            return
-        self._last[name] = now
+            raise ValueError("a restore does not run the code that has set it")
         if setting.kind is _Kind.GENERATOR:
             self.changed[name] = pickle.dumps(now)
             self._quick.add(name)
@@ -230,24 +219,33 @@ class Settings:
             self.changed.pop(name, None)
         else:
             self.changed[name] = _values.pickled(setting.changes(first, now))[0]
+        self._last[name] = now
 
-    def _give_up(self, name: str, why: str) -> None:
+    def _give_up(self, name: str, error: Exception) -> None:
+        _unsaved.refuse(self._code, f"{name} would be lost ({error}). Set it again in __setstate__")
         del self._watched[name]
         self._quick.discard(name)
-        self._losses.warn(name, f"{name} {why}. Set it again in __setstate__")
+        self.changed.pop(name, None)
 
-    def restore(self, changed: dict[str, bytes], generators: bool) -> None:
-        """Set either the random generators or all else, as a checkpoint has them."""
+    def restore_before(self, changed: dict[str, bytes]) -> None:
+        """Set the process up as a checkpoint has it, before the instance is made."""
+        self._restore(changed, (_Kind.VALUE, _Kind.EFFECT))
+
+    def restore_after(self, changed: dict[str, bytes]) -> None:
+        """Set what making the instance may have changed."""
+        self._restore(changed, (_Kind.GENERATOR, _Kind.EFFECT) if self._code.is_rebuilt else (_Kind.GENERATOR,))
+
+    def _restore(self, changed: dict[str, bytes], kinds: tuple[_Kind, ...]) -> None:
         for name, setting in _SETTINGS.items():
-            if name not in changed or setting.write is None or generators != (setting.kind is _Kind.GENERATOR):
+            if name not in changed or setting.write is None or setting.kind not in kinds:
                 continue
             self.changed[name] = changed[name]
-            if generators:
+            if setting.kind is _Kind.GENERATOR:
                 self._last[name] = None  # whatever is read next counts as a change
             try:
                 setting.write(importlib.import_module(setting.module), pickle.loads(changed[name]))
             except Exception as error:
-                self._losses.warn(name, f"{name} cannot be restored here ({error}). Set it in __setstate__")
+                _unsaved.refuse(self._code, f"{name} cannot be restored here ({error}). Set it in __setstate__")
 
 
 def _names(words: set[str], setting: _Setting) -> bool:
