@@ -10,7 +10,7 @@ import re
 import shlex
 import subprocess
 import sys
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -22,7 +22,6 @@ class Image:
     """What a stage of the Containerfile adds to this Python's environment."""
 
     variables: dict[str, str]
-    folders: list[Path] = field(default_factory=list)
 
     @classmethod
     def of_stage(cls, name: str) -> "Image":
@@ -77,7 +76,7 @@ class Container:
         def bind(source: object, target: object, options: str) -> list[str]:
             return ["mount", "-o", f"X-mount.mkdir,{options}", str(source), f"{self._root}{target}"]
 
-        shown = dict.fromkeys(["/usr", "/sys", sys.base_prefix, sys.prefix, *self._image.folders])
+        shown = dict.fromkeys(["/usr", "/sys", sys.base_prefix, sys.prefix])
         return [
             bind(self._root, "", "bind"),
             *(bind(folder, folder, "bind,ro") for folder in shown),

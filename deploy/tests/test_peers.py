@@ -1,14 +1,12 @@
 """Follows docs/cluster/deploy.md with the manifests of deploy/kubernetes."""
 
 import json
-import os
 import re
 import signal
-from pathlib import Path
 from urllib.error import HTTPError
 
 import pytest
-from containers import ROOT, Image
+from containers import ROOT
 from control_plane import until
 from namespace import Namespace
 
@@ -122,28 +120,3 @@ def test_the_renewal_prolongs_all_memberships(space: Namespace) -> None:
     space.type("kubectl create job now --from cronjob/raygo-renewal")
     space.type("kubectl wait --for condition=complete --timeout 3m job/now")
     until("all are renewed", lambda: sum(end > token_end for end in ends()) == 3)
-
-
-def test_a_rollout_upgrades_the_last_release(space: Namespace) -> None:
-    if not os.environ["RAYGO_OLD_RELEASE"]:
-        pytest.skip("this checkout lacks the last release")
-    release = Path(os.environ["RAYGO_OLD_RELEASE"])
-    variables = Image.of_stage("peer").variables
-    variables |= {"PATH": f"{release}/bin:{variables['PATH']}", "PYTHONPATH": f"{release}/sdk/python/src"}
-    manifest = release / "deploy/kubernetes/peers.yaml"
-    (tag,) = re.findall(r"image: (\S+)", manifest.read_text())
-    space.kubelet.images[tag] = Image(variables, [release])
-    space.type(f"""
-        {release}/bin/raygo cluster create cluster.key
-        {release}/bin/raygo cluster token --cluster-key cluster.key --user cluster >token
-        kubectl create secret generic raygo --from-file=token
-        kubectl apply -f {manifest}
-        {AWAIT_ROLLOUT}
-    """)
-    old = space.pods()
-    assert_count(space, old[0].name, 1)
-
-    space.type(f"kubectl apply -f deploy/kubernetes/peers.yaml; {AWAIT_ROLLOUT}")
-    assert [pod.exit_codes for pod in old] == [[0]] * 3
-    assert space.ready() == set(PODS)
-    assert_count(space, "raygo-0", 2)

@@ -3,145 +3,145 @@
 package compat
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/rigs/peertest"
 )
 
-// A machine is a user's directories, and the peer that runs in them, of either version.
-type machine struct {
-	t    *testing.T
-	home string
-	of   version
-	peer *exec.Cmd
+// patience is far more than any step here takes. The longest is the restart of a submitted program.
+const patience = 6 * time.Minute
 
+// A machine runs the checkout's commands and programs in the directories that a release has left.
+type machine struct {
+	home    string // $XDG_DATA_HOME
+	runtime string // $XDG_RUNTIME_DIR
+
+	// ready is what its peer has printed.
 	ready struct {
 		ID    string
 		Addrs []string
 	}
 }
 
-func newMachine(t *testing.T, v version) *machine {
+func (r release) machine(t *testing.T, name string) *machine {
 	t.Helper()
-	home, err := os.MkdirTemp("", "rc") // short: it is part of a socket's path
-	if err != nil {
+	m := &machine{home: r.path(name), runtime: r.path(name + ".run")}
+	if err := os.Mkdir(m.runtime, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	m := &machine{t: t, home: home, of: v}
-	t.Cleanup(func() {
-		if m.peer != nil {
-			m.kill()
-		}
-		os.RemoveAll(home)
-	})
 	return m
 }
 
-func (m *machine) path(name string) string { return filepath.Join(m.home, name) }
-
-func (m *machine) invoke(args ...string) invocation {
-	return invocation{args: args, env: []string{
-		"XDG_RUNTIME_DIR=" + m.home, "XDG_DATA_HOME=" + m.home, "RAYGO_ADDRESS=unix://" + m.path("raygo/peer.sock"),
-		"PYTHONDONTWRITEBYTECODE=1", "PATH=" + m.of.bin + ":" + filepath.Dir(*python) + ":" + os.Getenv("PATH"),
-	}}
-}
-
-func (m *machine) raygo(args ...string) string {
-	m.t.Helper()
-	return m.invoke(append([]string{m.of.command("raygo")}, args...)...).run(m.t)
-}
-
-// json runs a command of raygo's and decodes what it prints.
-func (m *machine) json(into any, args ...string) {
-	m.t.Helper()
-	out := m.raygo(append(slices.Clone(args), "--format", "json")...)
-	if err := json.Unmarshal([]byte(out), into); err != nil {
-		m.t.Fatalf("raygo %v: %v\n%s", args, err, out)
+func (m *machine) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	source, _ := filepath.Abs("../../../sdk/python/src") // It fails only without a working directory.
+	inherited := slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "RAYGO_") })
+	cmd.Env = append(inherited, "XDG_DATA_HOME="+m.home, "XDG_RUNTIME_DIR="+m.runtime)
+	if program == *python { // Peers do not get it, so stored jobs must bring their own package.
+		cmd.Env = append(cmd.Env, "PYTHONPATH="+source)
 	}
+	return cmd
 }
 
-// driver runs the Go program that was built against the release.
-func (m *machine) driver(args ...string) string {
-	m.t.Helper()
-	return m.invoke(append([]string{release.command("driver")}, args...)...).run(m.t)
-}
-
-func (m *machine) start(flags ...string) {
-	m.t.Helper()
-	args := []string{m.of.command("raygo-peer"), "--data-dir", m.path("data"), "--num-cpus", "1", "--log-level", "warn"}
-	if *python != "" {
-		args = append(args, "--python", *python)
+// output runs a program at the machine's peer, and returns what it prints.
+func (m *machine) output(program string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	cmd := m.command(ctx, program, args...)
+	cmd.Env = append(cmd.Env, "RAYGO_ADDRESS=unix://"+filepath.Join(m.runtime, "raygo/peer.sock"))
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w\n%s%s", filepath.Base(program), strings.Join(args, " "), err, out, &stderr)
 	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+func (m *machine) run(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := m.output(program, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func (m *machine) raygo(t *testing.T, args ...string) string {
+	t.Helper()
+	return m.run(t, peertest.Program(t, "cmd/raygo"), args...)
+}
+
+func (m *machine) goProgram(t *testing.T, args ...string) string {
+	t.Helper()
+	return m.run(t, peertest.Program(t, "internal/rigs/compat/testdata/program"), args...)
+}
+
+func (m *machine) pythonProgram(t *testing.T, command string) string {
+	t.Helper()
+	return m.run(t, *python, "testdata/program.py", command)
+}
+
+// start starts the machine's peer, which runs until the test ends.
+func (m *machine) start(t *testing.T, flags ...string) {
+	t.Helper()
+	flags = append(flags, "--num-cpus", "1", "--log-level", "warn", "--python", *python)
 	if os.Getuid() == 0 {
-		args = append(args, "--isolation", "namespaces") // the interpreter may be root's own
+		flags = append(flags, "--isolation", "namespaces") // the interpreter may be root's own
 	}
-	cmd := m.invoke(append(args, flags...)...).command(context.Background())
+	cmd := m.command(t.Context(), peertest.Program(t, "cmd/raygo-peer"), flags...)
 	cmd.SysProcAttr = platform.TiedToParent(syscall.SIGKILL)
-	cmd.Stderr = m.t.Output()
+	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		m.t.Fatal(err)
+		t.Fatal(err)
 	}
 	if err := cmd.Start(); err != nil {
-		m.t.Fatal(err)
+		t.Fatal(err)
 	}
-	m.peer = cmd
-	if err := json.NewDecoder(bufio.NewReader(out)).Decode(&m.ready); err != nil {
-		m.t.Fatalf("%v did not become ready: %v", cmd.Args, err)
-	}
-}
-
-func (m *machine) stop() {
-	m.t.Helper()
-	m.peer.Process.Signal(syscall.SIGTERM)
-	err := m.peer.Wait()
-	m.peer = nil
-	if err != nil {
-		m.t.Fatalf("the peer ended with: %v", err)
+	t.Cleanup(func() { cmd.Wait() })
+	if err := json.NewDecoder(out).Decode(&m.ready); err != nil {
+		t.Fatalf("%v did not become ready: %v", cmd.Args, err)
 	}
 }
 
-func (m *machine) kill() {
-	m.peer.Process.Kill()
-	m.peer.Wait()
-	m.peer = nil
-}
-
-// meet waits until each of the machines sees all of them alive.
-func meet(t *testing.T, all ...*machine) {
+// startCluster starts both peers of a release's cluster, and waits until they have met.
+func startCluster(t *testing.T, r release) (first, second *machine) {
 	t.Helper()
-	for _, m := range all {
+	first, second = r.machine(t, "first"), r.machine(t, "second")
+	first.start(t, "--config", r.path("peer.yaml"), "--cluster-key", r.path("key"))
+	// Whether the stored certificate would still do depends on today's date.
+	if err := os.Remove(r.path("second/raygo/keys/cluster/certificate")); err != nil {
+		t.Fatal(err)
+	}
+	second.start(t, "--join", first.raygo(t, "cluster", "token"), "--resources", "thawed=2")
+	for _, m := range []*machine{first, second} {
 		eventually(t, "the peers see each other", func() bool {
-			var nodes struct{ Total int }
-			m.json(&nodes, "list", "nodes", "--filter", "state=ALIVE")
-			return nodes.Total == len(all)
+			alive := m.raygo(t, "list", "nodes", "--filter", "state=ALIVE", "--format", "json")
+			return decode[struct{ Total int }](t, alive).Total == 2
 		})
 	}
+	return first, second
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(2 * time.Minute)
+	deadline := time.Now().Add(patience)
 	for !holds() {
 		if time.Now().After(deadline) {
 			t.Fatalf("gave up waiting until %s", what)
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
-}
-
-func equal(t *testing.T, what, got, want string) {
-	t.Helper()
-	if got != want {
-		t.Errorf("%s:\n%s\nwant:\n%s", what, got, want)
+		time.Sleep(200 * time.Millisecond)
 	}
 }

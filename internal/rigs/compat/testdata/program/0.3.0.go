@@ -1,7 +1,3 @@
-// Command ledger is a user's program with checkpoints. It is built against 0.3.0 or later.
-//
-// Each run adds a page to each of three detached actors, and prints how many pages they have. The
-// pages differ in size, so that one checkpoint is part of the log and another is a stored object.
 package main
 
 import (
@@ -11,6 +7,8 @@ import (
 
 	raygo "github.com/raygo/raygo/sdk"
 )
+
+func init() { commands["count"] = count }
 
 var (
 	NewLedger = raygo.Actor0(newLedger, raygo.Checkpoint(0), raygo.NumCPUs(0))
@@ -33,9 +31,9 @@ func (l *ledger) UnmarshalBinary(data []byte) error {
 	return nil
 }
 
-func main() { raygo.Main(run, raygo.Namespace("books")) }
-
-func run(ctx context.Context) error {
+// count adds a page to each of three detached actors, and prints how many pages they have. The pages differ in size,
+// so that one checkpoint is part of the log and another is a stored object.
+func count(ctx context.Context) error {
 	var counts []raygo.Ref[int]
 	for _, size := range []int{8, 10 << 10, 1 << 20} {
 		name := raygo.Named(fmt.Sprint("pages of ", size))
