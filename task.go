@@ -200,7 +200,7 @@ const ImportsVariable = "RAYGO_IMPORTS"
 const SharedModulesVariable = "RAYGO_SHARED_MODULES"
 
 // PerPeerVariable in the Env of a class is "LIMIT NAME". A peer starts a task or an actor of the class only while it
-// runs fewer than LIMIT with that NAME. Peers before 0.5.0 ignore it.
+// runs fewer than LIMIT with that NAME.
 const PerPeerVariable = "RAYGO_PER_PEER"
 
 // EnvKey is a canonical text of an environment: equal maps have equal keys.

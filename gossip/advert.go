@@ -37,7 +37,7 @@ type Advert struct {
 	Tier      string                    `cbor:"8,keyasint,omitempty"` // how workers are isolated
 	Version   string                    `cbor:"9,keyasint,omitempty"`
 	Draining  bool                      `cbor:"10,keyasint,omitempty"`
-	Wire      [2]uint16                 `cbor:"11,keyasint"` // protocol versions it speaks
+	Wire      [2]uint16                 `cbor:"11,keyasint"` // as link.Hello.Versions
 	HTTP      string                    `cbor:"12,keyasint,omitempty"`
 	Left      bool                      `cbor:"13,keyasint,omitempty"` // it has left on purpose
 	Pythons   []string                  `cbor:"14,keyasint,omitempty"` // versions, as 3.12
@@ -45,9 +45,8 @@ type Advert struct {
 	Transient bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
 	Grace     time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
 	SetsGrace bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
-	// Rests has the feature bits of a peer that lets its links rest, that is, go without a
-	// connection. It is 0 for a peer that keeps them all connected.
-	Rests uint64 `cbor:"19,keyasint,omitempty"`
+	// Rests says that the peer lets its links rest, that is, go without a connection.
+	Rests bool `cbor:"24,keyasint,omitempty"`
 	// Renews says that the peer has the cluster's key, and renews the certificates of those that connect.
 	Renews bool `cbor:"20,keyasint,omitempty"`
 	// Client is set by a member that offers nothing. Its advert is passed on only if it lets its links rest.
@@ -74,13 +73,13 @@ const MaxAnchors = 2
 
 // isForLinksOnly reports whether only those that have a link to the advert's peer need to know of it. Most clients are
 // commands that end within a second.
-func (a *Advert) isForLinksOnly() bool { return a.Client != nil && a.Rests == 0 }
+func (a *Advert) isForLinksOnly() bool { return a.Client != nil && !a.Rests }
 
 // fields is Advert without its custom encoding methods.
 type fields Advert
 
 // lastField is the highest key that this version knows.
-const lastField = 23
+const lastField = 24
 
 // MarshalCBOR includes the fields of later versions, so that peers pass on what they do not
 // understand.

@@ -181,13 +181,12 @@ type Config struct {
 	// GiveUp fails calls at once if this peer can never run them and no other peer can join.
 	// Default: they wait.
 	GiveUp bool
-	// QUIC, Relay, HolePunch, PortMap and MDNS turn on the features of the same names in
-	// host.Config.
-	QUIC, Relay, HolePunch, PortMap, MDNS bool
+	// QUIC, HolePunch, PortMap and MDNS turn on the features of the same names in host.Config.
+	QUIC, HolePunch, PortMap, MDNS bool
 	// NoRelay keeps the peer from relaying for other members, and from using relays.
 	NoRelay bool
 	// Reach says whether others can dial this peer: "public" or "private". Default: detected if
-	// Relay, HolePunch or PortMap is on, otherwise public.
+	// HolePunch or PortMap is on, otherwise public.
 	Reach string
 
 	// Simulation makes a peer of a simulated machine, without sockets and
@@ -251,7 +250,7 @@ type Ready struct {
 }
 
 // Version is the version of this build.
-const Version = "0.7.0"
+const Version = "0.8.0"
 
 // defaultHistory is the default of Config.HistorySize.
 const defaultHistory = 256 << 20

@@ -146,7 +146,7 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		Store: n.store, Programs: n.programs.Path, Grace: c.GracePeriod, FullMesh: c.FullMesh,
 		Handler: handler, Disk: n.disk, Registerer: n.registry, Logger: n.log,
 		Host: host.Config{
-			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC, Relay: c.Relay,
+			Key: n.self.Key, Listen: c.Listen, Announce: c.Announce, QUIC: c.QUIC,
 			HolePunch: c.HolePunch, PortMap: c.PortMap, Reach: c.Reach, MDNS: c.MDNS, NoRelay: c.NoRelay,
 		},
 		Advert: gossip.Advert{
@@ -243,7 +243,7 @@ func (n *Node) openFiles() {
 		Simulated: c.Simulation != nil, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes, Mesh: n.mesh,
 		Disk: n.disk, Registerer: n.registry, Logger: n.log,
 	}
-	inTemp := !c.FilesDirTemporary && filepath.Clean(c.FilesDir) == filepath.Clean(os.TempDir()) // by raygo up of 0.4.0
+	inTemp := !c.FilesDirTemporary && filepath.Clean(c.FilesDir) == filepath.Clean(os.TempDir())
 	cfg.Ephemeral = c.EphemeralDisk || inTemp
 	if m := n.self.Membership; m != nil && !m.Loopback {
 		cfg.Cluster = m.ClusterID()

@@ -141,8 +141,28 @@ func TestHelloOfAnotherVersionIsRefused(t *testing.T) {
 	if err := conn.Send(func(out []byte) []byte { return append(out, b...) }); err != nil {
 		t.Fatal(err)
 	}
-	if f := refusal(t, conn); !strings.Contains(f.Message, "9 to 9") {
+	if f := refusal(t, conn); !strings.Contains(f.Message, "protocol 9") {
 		t.Fatalf("refusal: %s", f.Message)
+	}
+}
+
+// The tests of internal/rigs/compat show that such programs go on in their stored jobs.
+func TestAProgramOfAnEarlierReleaseBeginsNothing(t *testing.T) {
+	r := startPeer(t, Config{})
+	for _, role := range []ipc.Role{ipc.RoleDriver, ipc.RoleCommand} {
+		b := ipc.AppendHello(nil, &ipc.Hello{Role: role})
+		b[10], b[12] = 1, 1
+		conn := ipc.NewConn(dial(t, r.Socket), 0)
+		t.Cleanup(func() { _ = conn.Close() })
+		if err := conn.Send(func(out []byte) []byte { return append(out, b...) }); err != nil {
+			t.Fatal(err)
+		}
+		why := refusal(t, conn).Message
+		for _, want := range []string{"0.7.0", "0.8.0", "rebuild"} {
+			if !strings.Contains(why, want) {
+				t.Errorf("the refusal of a %s lacks %q: %s", role, want, why)
+			}
+		}
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	jobstate "github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -52,7 +51,6 @@ func VersionText(program string) string {
 	fmt.Fprintf(&b, "protocols: wire %d, ipc %d\n", wire.Version, ipc.MaxVersion)
 	fmt.Fprintf(&b, "streams:   %s %s %s %s %s\n",
 		link.ControlProtocol, link.TaskProtocol, link.BulkProtocol, member.Protocol, member.JoinProtocol)
-	fmt.Fprintf(&b, "features:  %s\n", msg.AllFeatures)
 	fmt.Fprintf(&b, "formats:   job log %d (rules %d), object %d, history %d, hidden %d, recording %d\n",
 		joblog.Version, jobstate.Rules, saved.Version, archive.Version, datadir.NotesVersion, transcript.Version)
 	return b.String()

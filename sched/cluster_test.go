@@ -104,8 +104,7 @@ func (s *site) up(cfg Config) *msg.PeerUp {
 	}
 	maps.Copy(totals, cfg.Resources.Custom)
 	return &msg.PeerUp{
-		Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform, Features: msg.AllFeatures,
-		Transient: cfg.Transient,
+		Peer: s.id, Tag: s.tag, Totals: totals, Labels: cfg.Labels, Platform: cfg.Platform, Transient: cfg.Transient,
 	}
 }
 

@@ -71,9 +71,6 @@ type Core struct {
 	// touched has the jobs whose tables of private calls have something to do in this step.
 	touched []*jobHere
 
-	// olderPeers has the peers that do not know private calls and are not gone. While there is any, nothing is private.
-	olderPeers map[string]bool
-
 	// dirtyPeers are the peers for which something was collected, to be sent at the end of the
 	// step.
 	dirtyPeers []*peer
@@ -98,7 +95,7 @@ func New(cfg Config) *Core {
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
 		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},
-		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{}, olderPeers: map[string]bool{},
+		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.step.Drains = msg.Drains{}

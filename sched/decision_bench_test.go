@@ -100,7 +100,7 @@ func BenchmarkDecision(b *testing.B) {
 			for i := range c.peers {
 				id, totals := fmt.Sprint("p", i), map[string]raygo.Quantity{raygo.CPU: 2 * raygo.Unit}
 				m.free[id] = 2
-				m.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: totals, Features: msg.AllFeatures})
+				m.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: totals})
 			}
 			for range c.waiting / 3 {
 				m.submitPair()

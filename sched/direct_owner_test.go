@@ -40,25 +40,6 @@ func TestACancelOfAPublishedCallDoesNotNeedItsCallersPeer(t *testing.T) {
 	k.wantFailure(id, raygo.CodeCancelled)
 }
 
-func TestAPeerOfAnOlderReleaseHearsNothingOfPrivateCalls(t *testing.T) {
-	k := newTalk(t)
-	older := k.speakerAt(k.addWithout(msg.FeaturePrivate))
-	k.onSend = func(to string, m msg.Message) {
-		switch m.(type) {
-		case *msg.Inquiry, *msg.RouteOrder:
-			if to == older.id {
-				t.Errorf("it is sent a %T", m)
-			}
-		}
-	}
-	k.wantValue(k.caller.callOf(older.actor, echoing))
-	unknown := older.nextID().Object(0)
-	k.owner.take(unknown)
-	if v := k.owner.values[unknown]; v.Code != raygo.CodeObjectFreed {
-		t.Errorf("an object that it has never made is %+v", v)
-	}
-}
-
 func TestARefInTextEndsWithTheProcessThatHasKeptItsValue(t *testing.T) {
 	k := newTalk(t)
 	id := k.call(k.echo)

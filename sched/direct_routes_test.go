@@ -181,24 +181,11 @@ func TestLargeArgumentsAndItemsGoThroughTheOwner(t *testing.T) {
 
 func TestTheLeaseCoversAnElection(t *testing.T) {
 	k := newTalkOf(t, (*site).startDetached)
-	k.addOlder() // Beside it, the followers wait until the owner is declared dead.
 	k.powerOff(k.owner)
 	for range 90 {
 		k.run(time.Second)
 		k.wantValue(k.call(k.echo))
 	}
-}
-
-func TestNothingIsPrivateBesideAPeerOfAnOlderRelease(t *testing.T) {
-	k := newTalk(t)
-	k.begun(k.call(k.hang))
-	older := k.add("older", 0, nil)
-	up := older.up(older.c.cfg)
-	up.Features &^= msg.FeaturePrivate
-	k.near.step(up)
-	k.wantDetours(msg.DetourOff, 1)
-	k.call(k.echo)
-	k.wantDetours(msg.DetourOff, 2)
 }
 
 func TestAnInquiryIsRepeatedAfterABrokenLink(t *testing.T) {

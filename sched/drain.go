@@ -15,9 +15,7 @@ func (c *Core) drain(e *msg.Drain) {
 	}
 	if changed := c.setPhase(c.cfg.Self, phase); changed {
 		for _, p := range c.peerOrder {
-			if !e.Undo || p.features.Has(msg.FeatureCordon) { // A client of 0.4.0 learns of it from the advert.
-				p.send(&msg.Leaving{Undone: e.Undo})
-			}
+			p.send(&msg.Leaving{Undone: e.Undo})
 		}
 		c.drainChanged(c.cfg.Self)
 		if phase != msg.Serving {

@@ -98,21 +98,6 @@ func TestATaskThatWaitsForTheLogSaysSo(t *testing.T) {
 	}
 }
 
-// An owner stays replaceable until the log has the reason why it should not be.
-func TestAPeerThatCannotHoldTasksIsNotAskedTo(t *testing.T) {
-	k := newTalkOf(t, (*site).startDetached)
-	older := k.speakerAt(k.add("older", 1, nil)).site
-	k.near.mute, k.far.mute = true, true
-	k.driver.put(inline("not committed"))
-	k.withdraw(older, msg.FeatureProceed)
-	o := opts(once, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: older.id}))
-	id := k.driver.submit(k.owner.define("once", echoing, o))
-	k.run(time.Second)
-	if !k.owner.isReplaceable() || k.runs[id.Task()] != 1 {
-		t.Errorf("the owner is replaceable: %t; the task has run %d times", k.owner.isReplaceable(), k.runs[id.Task()])
-	}
-}
-
 // The successor hands back a task that waits for the last owner's log, and so has to count its private calls.
 func TestAPeerWithPrivateCallsAndAHeldTaskTakesAJobOver(t *testing.T) {
 	k := newTalkOf(t, (*site).startDetached)

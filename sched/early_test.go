@@ -23,16 +23,6 @@ func (tw *cluster) newestOwner(job raygo.JobID) (newest *site) {
 
 func (tw *cluster) termOf(job raygo.JobID) uint32 { return tw.newestOwner(job).c.jobs[job].log.Term() }
 
-// addOlder adds a peer without FeatureProceed. Beside it, jobs wait for a silent owner until that is declared dead.
-func (tw *cluster) addOlder() {
-	older := tw.add("older", 0, nil)
-	up := older.up(older.c.cfg)
-	up.Features &^= msg.FeatureProceed
-	for _, s := range tw.sites {
-		s.step(up)
-	}
-}
-
 func TestCallsGoOnWithinSecondsOfTheOwnersPowerCut(t *testing.T) {
 	c := newCounters(t, (*site).startDetached)
 	c.sites[2].attach(c.actor.Job())
@@ -55,18 +45,6 @@ func TestAJobThatEndsWithItsOwnerWaitsForIt(t *testing.T) {
 	tw.isolate(owner, 50*time.Second)
 	tw.run(time.Minute)
 	if tw.newestOwner(owner.job) != owner || tw.termOf(owner.job) != 1 {
-		t.Fatal("the job has had another owner")
-	}
-}
-
-func TestNoEarlyElectionBesideAPeerThatCannotHoldTasks(t *testing.T) {
-	tw := newCluster(t, 4, 2)
-	owner := tw.sites[0].startDetached()
-	tw.run(time.Second)
-	tw.addOlder()
-	tw.isolate(owner, 50*time.Second)
-	tw.run(time.Minute)
-	if tw.termOf(owner.job) != 1 {
 		t.Fatal("the job has had another owner")
 	}
 }

@@ -127,11 +127,7 @@ func (j *jobHere) hasUnsafeResults(task raygo.TaskID, outcomes ...msg.Outcome) b
 		return false
 	}
 	proc, _ := j.run.Process(task)
-	return j.canAskForCopies(proc) && !j.private.Has(task) // A direct call is asked about when it is claimed.
-}
-
-func (j *jobHere) canAskForCopies(proc raygo.ProcID) bool {
-	return j.c.procs[proc] != nil && (j.own != nil || j.owner.features.Has(msg.FeatureBackups))
+	return j.c.procs[proc] != nil && !j.private.Has(task) // A direct call is asked about when it is claimed.
 }
 
 // mustHold reports whether a report with these outcomes has to pass a gate. A private one need not wait while the
@@ -190,7 +186,7 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated,
 // copies, which the owner could not make before. It has passed the gate once, so it goes before all that has not.
 func (j *jobHere) holdClaimed(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome, report *gated) bool {
 	var questions []*msg.Want
-	if !j.endsHere() && j.canAskForCopies(proc) {
+	if !j.endsHere() && j.c.procs[proc] != nil {
 		questions = aboutResults(proc, of, outcomes)
 	}
 	if len(questions) == 0 && (j.gates[proc] == nil || j.gates[proc].claimed == 0) {

@@ -57,7 +57,7 @@ func (c *Core) storesArguments(id raygo.ProcID, isDriver bool, class msg.ClassID
 // HasOtherStores reports whether the values of a job may have to travel to other peers.
 func (c *Core) HasOtherStores(id raygo.JobID) bool {
 	j := c.liveJob(id)
-	return j != nil && (j.own == nil || c.owners.HasOtherStores())
+	return j != nil && j.storesMedium()
 }
 
 // CanBorrow reports whether a Borrow in this step would surely find an object, with its bytes here. In a job
@@ -67,13 +67,8 @@ func (c *Core) CanBorrow(id raygo.ObjectID) bool {
 	return j != nil && j.endsHere() && o != nil && o.IsAt(c.cfg.Self)
 }
 
-// storesMedium reports whether the job has other peers, and an owner that looks after medium values in stores.
-func (j *jobHere) storesMedium() bool {
-	if j.own != nil {
-		return j.c.owners.HasOtherStores()
-	}
-	return j.owner.features.Has(msg.FeatureMedium)
-}
+// storesMedium reports whether the job has other peers. Its medium values then go into stores.
+func (j *jobHere) storesMedium() bool { return j.own == nil || j.c.owners.HasOtherStores() }
 
 // inlinePuts is how many bytes of values a job on a single peer has in its state before medium puts are stored
 // too. The state is quicker to read, but only the store has a limit that the user sets, and spills.

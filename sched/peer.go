@@ -30,9 +30,6 @@ type peer struct {
 	// it.
 	tag uint32
 
-	// features are those that both peers have.
-	features msg.Features
-
 	// transient says that the peer may vanish at any time, as a laptop does, or offers no resources.
 	transient bool
 
@@ -78,13 +75,11 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	}
 	p.tag = e.Tag
 	drainChanged := p.setDraining(e.Draining)
-	p.features = e.Features
-	c.noteRelease(e)
 	c.ranking.SetPeer(p.id, e.Totals)
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
 		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Resting: e.Resting, StartsAtOnce: !e.Features.Has(msg.FeatureProceed),
+		Resting: e.Resting,
 	})
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)

@@ -34,7 +34,6 @@ func (c *Core) presenceChanged(peer string) {
 	c.directory.PresenceChanged(peer)
 	if c.presence.Get(peer).Gone() {
 		c.placer.PeerGone(peer)
-		delete(c.olderPeers, peer)
 	}
 	c.detached.PeerChanged(peer)
 }

@@ -10,17 +10,13 @@ import (
 // privateHost is a job as its table sees it.
 type privateHost struct{ *jobHere }
 
-// Off is true at an owner without a log, whose own path is as short as the private one. It is also true beside a peer
-// of an older release, since that may become the owner.
+// Off is true at an owner without a log, whose own path is as short as the private one. It is also true while this
+// peer drains, or is set to publish all calls.
 func (j privateHost) Off() (why msg.Detour, off bool) {
-	c := j.c
-	switch {
-	case j.endsHere():
+	if j.endsHere() {
 		return msg.DetourAtOwner, true
-	case c.cfg.Publishing == msg.PublishAlways, c.DrainPhase() != msg.Serving, len(c.olderPeers) > 0:
-		return msg.DetourOff, true
 	}
-	return msg.DetourOff, j.owner != nil && !j.owner.down && !j.owner.features.Has(msg.FeaturePrivate)
+	return msg.DetourOff, j.c.cfg.Publishing == msg.PublishAlways || j.c.DrainPhase() != msg.Serving
 }
 
 func (j privateHost) ReachesOwner() bool {
@@ -112,17 +108,6 @@ func (c *Core) runPrivate() (did bool) {
 func (c *Core) publishAll() {
 	for _, j := range c.sortedJobs() {
 		j.private.PublishAll()
-	}
-}
-
-// noteRelease remembers whether a peer could own a job without knowing private calls, until it is gone or upgraded.
-func (c *Core) noteRelease(e *msg.PeerUp) {
-	switch isOlder := e.Totals != nil && !e.Features.Has(msg.FeaturePrivate); {
-	case !isOlder:
-		delete(c.olderPeers, e.Peer)
-	case !c.olderPeers[e.Peer]:
-		c.olderPeers[e.Peer] = true
-		c.later(c.publishAll)
 	}
 }
 

@@ -232,9 +232,9 @@ func TestAScriptAwayFromItsOwnerOutlastsAnElection(t *testing.T) {
 func TestAnOwnerThatIsBackWaitsForWhatItsFollowersMayHaveRenewed(t *testing.T) {
 	for _, hasNoticed := range []bool{true, false} {
 		tw, script := startScript(t, 1)
-		tw.addOlder() // Else the followers would elect an owner that reaches the script.
 		owner := tw.sites[0]
 		tw.cut(owner, tw.sites[1], time.Hour)
+		tw.cut(tw.sites[2], tw.sites[3], time.Hour) // Else the followers would elect an owner that reaches the script.
 		for _, other := range tw.sites[2:4] {
 			if hasNoticed {
 				tw.after(30*time.Second, func() { tw.cut(owner, other, 55*time.Second) })

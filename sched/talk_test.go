@@ -201,20 +201,6 @@ func (k *talk) endCaller() {
 	k.near.step(&msg.WorkerGone{Worker: k.near.execs[k.caller.actor].Worker, Reason: "signal: killed"})
 }
 
-// addWithout adds a peer that lacks a feature. Only the owner knows that yet.
-func (k *talk) addWithout(feature msg.Features) *site {
-	s := k.add("older", 1, nil)
-	s.job = k.owner.job
-	k.withdraw(s, feature)
-	return s
-}
-
-func (k *talk) withdraw(s *site, feature msg.Features) {
-	up := s.up(s.c.cfg)
-	up.Features &^= feature
-	k.owner.step(up)
-}
-
 // storedAt makes a large value of an object at a site.
 func storedAt(s *site, id raygo.ObjectID) msg.Value {
 	s.store[id] = true

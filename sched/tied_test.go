@@ -46,7 +46,7 @@ func TestAnswersWaitForTheLogAgainOnceFollowersAreBack(t *testing.T) {
 	log := owner.c.jobs[owner.job].log
 	var before, after bool
 	log.Hold(func() { before = true })
-	owner.step(&msg.PeerUp{Peer: voters[0], Features: msg.AllFeatures}) // It acknowledges nothing.
+	owner.step(&msg.PeerUp{Peer: voters[0]}) // It acknowledges nothing.
 	log.Hold(func() { after = true })
 	owner.step(&msg.Tick{})
 	if !before || after {

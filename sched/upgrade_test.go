@@ -47,9 +47,6 @@ func TestARefusedUpgradeSaysWhy(t *testing.T) {
 	k.wantRefusal(k.driver.submit(k.newCode(killed, "")), "killed")
 	k.wantRefusal(k.driver.submit(k.newCode(k.callee, "")), "no checkpoints")
 	k.wantRefusal(k.driver.submit(k.newCode(saving, "another name")), "cannot change the options")
-
-	k.addWithout(msg.FeatureUpgrades)
-	k.wantRefusal(k.driver.submit(k.newCode(saving, "")), "peer older does not")
 }
 
 func TestAnUpgradeOutlastsABrokenLinkToItsActor(t *testing.T) {

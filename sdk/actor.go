@@ -199,7 +199,7 @@ func (co *callOptions) method(ctx context.Context, actor *handle) *call {
 	c := co.call(ctx)
 	if id := c.nestActor(actor); c.err == nil {
 		if id.Job() != c.task.Job() {
-			c.enc.readers = c.sc.s.readersInOtherJob()
+			c.enc.readers = anyBuild
 		}
 		if co.mayMove(actor) {
 			c.movesFrom = actor

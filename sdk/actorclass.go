@@ -266,16 +266,10 @@ func (s *attachment) namespace() string {
 }
 
 // completeActors fills in the options of a constructor or a method that only the attachment knows:
-// the namespace and the caller's ID. It fails if the peer is too old for the options.
+// the namespace and the caller's ID.
 func (s *attachment) completeActors(o *shared.Options) error {
 	switch {
 	case o.Plain():
-	case !s.welcome.Actors:
-		return fmt.Errorf("%w: peer %s runs a release without actor support: upgrade raygo-peer there",
-			ErrRefused, s.welcome.Peer)
-	case o.Checkpoints() && !s.welcome.Checkpoints:
-		return fmt.Errorf("%w: peer %s, or the owner of its job, runs a release without checkpoints: upgrade it",
-			ErrRefused, s.welcome.Peer)
 	case o.Actor != nil && o.Actor.GetIfExists && o.Actor.Name == "":
 		return errors.New("option: GetIfExists needs Named: there is no name to look for")
 	case o.Actor != nil:

@@ -143,7 +143,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	s.pump.init()
 	s.release.init()
 	s.overdue.to = os.Stderr
-	if role == ipc.RoleDriver && w.Detached && w.LongLived {
+	if role == ipc.RoleDriver && w.Detached {
 		s.journal = &journal{first: w.Proc}
 		s.sendContinue(ipc.Continue{First: w.Proc})
 	}

@@ -100,7 +100,7 @@ func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) 
 		known.users.Add(1)
 		return known, false
 	}
-	if len(t.byAge) >= keptClasses && s.welcome.LongLived {
+	if len(t.byAge) >= keptClasses {
 		oldest := t.byAge[0]
 		t.byAge = t.byAge[1:]
 		delete(t.byKey, oldest.key)

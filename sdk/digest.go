@@ -23,7 +23,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // newItemDigest returns nil if the items of the task are not to be compared.
 func newItemDigest(r *running) *itemDigest {
 	opts := &r.class.class.Options
-	if !r.w.s.welcome.Digests || opts.FixedYields || slices.Contains(opts.RetryOn, ipc.ChangedItems) {
+	if opts.FixedYields || slices.Contains(opts.RetryOn, ipc.ChangedItems) {
 		return nil
 	}
 	return &itemDigest{encoder: govalue.Encoder{Host: new(digestHost)}}

@@ -20,7 +20,7 @@ func (s *attachment) noteFiles(job string) {
 		var a ipc.FolderAnswer
 		err := s.query(ctx, q, &a)
 		cancel()
-		if err != nil { // a peer that is gone, or of release 0.3.0, cannot say
+		if err != nil { // a peer that is gone cannot say
 			return
 		}
 		if a.Text != "" && a.Text != said {

@@ -248,7 +248,7 @@ func lostValue(format string, args ...any) ipc.Value {
 // lostWhileAway is the failure of an object that the program has held all along, and that its job does not have.
 func lostWhileAway(id shared.ObjectID) ipc.Value {
 	return lostValue("object %s, or an argument of its call, was lost while this program was cut off from its job. "+
-		"It could not be sent again: a peer is of an older release, the program was away for too long, or the job "+
+		"It could not be sent again: the program was away for too long, or the job "+
 		"continued from an older log. Make the call or the put again", id)
 }
 

@@ -152,9 +152,6 @@ func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
 	case !isFinal(opts, behind, out.ahead):
 		isRead := out.counted > 1 // The first item counts as taken once it is awaited.
 		patience := out.window.pause(opts, behind, out.ahead, isRead)
-		if !r.w.s.welcome.PacesStreams { // Such a peer resumes a stream before it starts any task.
-			patience = readPause
-		}
 		brief, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		err := r.blocked(brief, ipc.BlockAhead, w)

@@ -68,11 +68,3 @@ func (c *call) argumentReaders() readers {
 	}
 	return thisBuild
 }
-
-// readersInOtherJob is argumentReaders for an actor of another job.
-func (s *attachment) readersInOtherJob() readers {
-	if s.welcome.Pairs == ipc.PairsUnknown {
-		return olderBuild
-	}
-	return anyBuild
-}

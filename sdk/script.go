@@ -23,7 +23,6 @@ import (
 
 // The task's worker serves before main, so that none of the program's code runs twice there.
 func init() {
-	requireWorkingDir()
 	if os.Getenv(WorkerEnv) != "" && isScript() {
 		Func1(runScript)
 		ServeIfWorker()
@@ -49,14 +48,11 @@ func submitIfAsked(opts []InitOption) {
 	os.Exit(0)
 }
 
-// askedScript reads what raygo submit asks for. An older one says only the restarts.
+// askedScript reads what raygo submit asks for.
 func askedScript() (*ipc.Script, error) {
 	script := &ipc.Script{}
-	if _, err := fmt.Sscan(os.Getenv(ipc.RestartsVariable), &script.Restarts); err != nil {
-		return nil, fmt.Errorf("$%s: %w", ipc.RestartsVariable, err)
-	}
 	encoded, err := hex.DecodeString(os.Getenv(ipc.SettingsVariable))
-	if err == nil && len(encoded) > 0 {
+	if err == nil {
 		err = ipc.Unmarshal(encoded, script)
 	}
 	if err != nil {
@@ -88,7 +84,6 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	}
 	conf.address, conf.dialer, conf.conn = "", nil, nil // raygo submit has chosen the peer
 	if conf.workingDir != "" {                          // it takes the folder's place
-		_ = os.Remove(folder.Archive) // most folders have none
 		folder = ipc.Folder{Command: folder.Command}
 		packed = ipc.Marshal(&folder)
 	}
@@ -104,12 +99,10 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 	}
 	if folder.Archive != "" {
 		name, err := sendArchive(WithSession(ctx, s), folder.Archive)
-		switch {
-		case err == nil:
-			task = task.Options(Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs, ipc.ArchivesVariable: name}))
-		case !isOlderPeer(err) || len(folder.Command) > 0:
+		if err != nil {
 			return errors.Join(fmt.Errorf("upload the program's folder: %w", err), s.EndJob(ctx))
 		}
+		task = task.Options(Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs, ipc.ArchivesVariable: name}))
 	}
 	ref := task.Remote(WithSession(ctx, s), packed)
 	_ = ref.ID() // the job keeps the result, by which a later owner knows that the program has ended
@@ -118,9 +111,6 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 
 // runScript is the task. It replaces its worker with the program.
 func runScript(ctx context.Context, packed []byte) (bool, error) {
-	if !submitted() || os.Getenv(ipc.JobDirVariable) == "" {
-		return false, errors.New("a peer before raygo 0.4.0 cannot run this submitted program: upgrade it")
-	}
 	var folder ipc.Folder
 	if err := ipc.Unmarshal(packed, &folder); err != nil {
 		return false, err

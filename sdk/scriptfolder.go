@@ -18,7 +18,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// sendArchive adds the archive at path to the job, deletes that file, and returns the archive's CID.
+// sendArchive adds the archive at path to the job, and returns the archive's CID.
 func sendArchive(ctx context.Context, path string) (name string, err error) {
 	for part := new(ipc.ArchivePart); !part.Last; {
 		if part, err = ipc.ReadArchivePart(path, part.Offset+int64(len(part.Data))); err != nil {
@@ -28,15 +28,10 @@ func sendArchive(ctx context.Context, path string) (name string, err error) {
 			return "", fmt.Errorf("%s: %w", needsArchives, err)
 		}
 	}
-	return name, os.Remove(path)
+	return name, nil
 }
 
-const needsArchives = "a large folder needs room at its peer, and raygo 0.5.0"
-
-// isOlderPeer reports whether a query has failed because the peer's release lacks it.
-func isOlderPeer(err error) bool {
-	return strings.Contains(err.Error(), "does not know the question")
-}
+const needsArchives = "a large folder needs room at its peer"
 
 // folderFile is a file of a submitted program's folder, from its task's argument or from an archive.
 type folderFile struct {
@@ -59,15 +54,11 @@ func enterFolder(ctx context.Context, folder *ipc.Folder) error {
 	}
 	if name := os.Getenv(ipc.ArchivesVariable); name != "" && folder.Archive != "" {
 		archive, err := receiveArchive(ctx, name, filepath.Join(jobDir, jobdir.Tmp))
-		switch {
-		case err == nil:
-			defer archive.Close()
-			folder.Dirs, files = contentsOf(archive)
-		case isOlderPeer(err) && len(folder.Command) == 0: // the peer may share the file system
-			say("the program runs without its folder: %v", err)
-		default:
+		if err != nil {
 			return err
 		}
+		defer archive.Close()
+		folder.Dirs, files = contentsOf(archive)
 	}
 	work := filepath.Join(jobDir, jobdir.Work) // workers start there if the machine lacks the original
 	here, _ := os.Stat(".")

@@ -196,7 +196,6 @@ func (c *config) hello(role ipc.Role) (*ipc.Hello, error) {
 		}
 		if c.packedDir != nil {
 			h.WorkingDir = c.packedDir
-			h.Env = append(h.Env, ipc.WorkingDirVariable+"="+ipc.WorkingDirWanted)
 		}
 		h.Python = c.python
 		err = h.CheckInvocation()

@@ -30,14 +30,6 @@ func WorkingDir(dir string, excludes ...string) InitOption {
 	}
 }
 
-// requireWorkingDir ends a worker that would run its tasks among other files than they expect.
-func requireWorkingDir() {
-	if os.Getenv(WorkerEnv) != "" && os.Getenv(ipc.WorkingDirVariable) == ipc.WorkingDirWanted {
-		complain(errors.New("a working directory needs raygo 0.5.0 at this peer and at the driver's: upgrade them"))
-		os.Exit(1)
-	}
-}
-
 // packWorkingDir packs c.workingDir, and describes that in c.packedDir. The caller calls remove once the peer has
 // answered the Hello.
 func (c *config) packWorkingDir() (remove func(), err error) {

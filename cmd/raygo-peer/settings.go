@@ -144,12 +144,11 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"lifetime of the membership certificates that this peer issues; needs --cluster-key")
 	fs.BoolVar(&n.QUIC, "quic", false, "use QUIC in addition to TCP")
 	fs.BoolVar(&n.NoRelay, "no-relay", false, "neither relay connections for other members nor use relays")
-	fs.BoolVar(&n.Relay, "relay", false, "also use relays with peers before 0.7.0; later ones need no flag")
 	fs.BoolVar(&n.HolePunch, "hole-punch", false,
 		"punch holes through NAT from the listening port, also for QUIC (default from a separate TCP port)")
 	fs.BoolVar(&n.PortMap, "port-map", false, "ask the router to forward the port (UPnP, NAT-PMP)")
 	fs.Var(oneOf{&n.Reach, []string{"public", "private"}}, "reach",
-		"whether others can dial this peer (default detected with --relay, --hole-punch or --port-map)")
+		"whether others can dial this peer (default detected with --hole-punch or --port-map)")
 	fs.BoolVar(&n.MDNS, "mdns", false, "find peers of the cluster on the local network")
 	fs.StringVar(&s.bridge, "bridge", "",
 		"run as a client without resources: forward local programs to the peer at `MULTIADDR`, or with auto to the "+
@@ -208,8 +207,8 @@ func (s *settings) network(cfg *node.Config) error {
 		return usagef(
 			"--cluster-key and --join: a machine that has the cluster's key needs no invite; give one of them")
 	}
-	if cfg.NoRelay && (cfg.Relay || cfg.HolePunch) {
-		return usagef("--no-relay turns off what --relay and --hole-punch need; give only one of them")
+	if cfg.NoRelay && cfg.HolePunch {
+		return usagef("--no-relay turns off what --hole-punch needs; give only one of them")
 	}
 	for _, a := range cfg.Listen {
 		loopback, err := isLoopback("listen", a)

@@ -87,6 +87,9 @@ func fromFile(fs *pflag.FlagSet, path string) error {
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		key, value := top.Content[i], top.Content[i+1]
 		name := strings.ReplaceAll(key.Value, "_", "-")
+		if name == "relay" { // Files up to 0.7.0 may have it. Relays are on by default.
+			continue
+		}
 		f := fs.Lookup(name)
 		if f == nil || commandLineOnly(name) || name == "config" {
 			return usagef("%s:%d: unknown key %q; the keys are the flags of raygo-peer without their dashes, "+

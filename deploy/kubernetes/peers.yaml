@@ -54,7 +54,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: peer
-          image: raygo:0.7.0 # built from deploy/Containerfile
+          image: raygo:0.8.0 # built from deploy/Containerfile
           command: [raygo-peer]
           args: # the kernel ends a whole container that is out of memory, so --memory-high leaves a margin
             - --listen=:4001

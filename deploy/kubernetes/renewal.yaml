@@ -22,7 +22,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: renew
-              image: raygo:0.7.0 # as in peers.yaml
+              image: raygo:0.8.0 # as in peers.yaml
               command: [raygo, cluster, renew, "--address=raygo:4001", --cluster-key=/etc/raygo/cluster.key]
               resources:
                 limits:

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// includePrefix begins the name of an empty entry that stands for the files of an archive. FOLDER/CID follows. An
-// older peer fails on an absolute name and hands its task back, so no task runs without those files.
+// includePrefix begins the name of an empty entry that stands for the files of an archive. FOLDER/CID follows. Stored
+// bundles have this text, so it must not change.
 const includePrefix = "/needs-raygo-0.6.0/"
 
 // An Included archive has files of a bundle. Peers may have it already, as after an upload over HTTP. Of two files

@@ -1,19 +1,25 @@
 // Package format owns the line with which a stored file names its kind and version, such as
 // "raygo certificate 2". A file without that line is of version 1.
 //
+// What users have stored with any release must open whole, unchanged or by a tested migration. Only
+// cached results may be computed again.
+//
 // # Changing a format
 //
-//   - A message or field that may be skipped: add it under a new number.
-//   - One that the sender relies on: also add a feature in sched/msg/features.go.
+//   - A field of a CBOR record: add it under a new key. Never reuse a key. Some types of the protocols
+//     are stored too: wire.JobInfo, msg.Charter and ipc.JobRow.
+//   - A job's log is positional. Only append fields and kinds of entries: the lines that
+//     sched/job/testdata/layout.txt has must not change.
 //   - What an existing entry of a job's log does: raise job.Rules, and keep the old rules for old
 //     jobs.
-//   - A new kind of entry, or a field that old logs lack: the rules stay. Use it only while no older
-//     peer could follow the log, and keep such peers away from the log afterwards.
-//   - An event or a field of one: raise transcript.Version, once in a release.
+//   - An event or a field of one: raise transcript.Version, once in a release, and keep reading what
+//     is removed.
 //   - Any other file: raise its version, and keep reading the old one.
 //
-// internal/rigs/compat runs programs and files of every release, and peers of the last one, against the
-// checkout.
+// A stored job contains its SDK, which reads that job's values and checkpoints. So a peer keeps its
+// side of sdk/ipc for every release, and the start file and variables that it gives to Python workers.
+//
+// internal/rigs/compat opens the data directories of every release.
 package format
 
 import (

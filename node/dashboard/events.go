@@ -134,7 +134,7 @@ func (s *server) serveTimeline(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler) // so that the browser sees that it is not whole
 	case err != nil:
 		refuse(w, statusOf(err), err)
-	case begun && peers.Asked == 0: // a peer of 0.1.0 does not say
+	case begun && peers.Asked == 0:
 		_, _ = w.Write([]byte("]}\n"))
 	case begun:
 		b, _ := json.Marshal(&peers) // numbers and strings

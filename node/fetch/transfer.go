@@ -48,7 +48,7 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 			want.Patience = makerPatience
 		}
 		want.Holders = func() []string {
-			return slices.DeleteFunc(slices.Clone(src.Holders), func(p string) bool { return !f.servesDirect(p) })
+			return slices.DeleteFunc(slices.Clone(src.Holders), func(p string) bool { return !f.Mesh.IsLinked(p) })
 		}
 	}
 	got, err := f.Mesh.Swarm.Fetch(ctx, want)
@@ -93,16 +93,12 @@ func (f *Fetcher) explain(err error, src *msg.Source) error {
 // digests. Only such a copy can take the place of a maker that is lost, and later ones are checked against it.
 func (f *Fetcher) mayBelieve(src *msg.Source, holder string) bool {
 	switch {
-	case !f.servesDirect(holder) || holder != src.Holders[0]:
+	case !f.Mesh.IsLinked(holder) || holder != src.Holders[0]:
 		return false
 	case src.CID == "":
 		return !src.Orphaned
 	}
 	return src.Made && len(src.Holders) < manyHolders
-}
-
-func (f *Fetcher) servesDirect(peer string) bool {
-	return f.Mesh.FeaturesOf(peer).Has(msg.FeatureDirect)
 }
 
 // want describes a fetch from any holder, with a check of every block.

@@ -30,11 +30,6 @@ type Digest struct {
 	Sketch atomic.Value
 }
 
-// Group is the former name of [Cohort].
-//
-// Deprecated: use Cohort.
-type Group = Cohort
-
 // A Cohort counts the attempts of a block that differ in their IDs, times and messages only.
 type Cohort struct {
 	First Attempt

@@ -60,12 +60,9 @@ type Config struct {
 	// listens on.
 	Announce []string
 
-	QUIC    bool // QUIC as well as TCP; Listen needs a /quic-v1 address to accept it
-	NoRelay bool // neither uses relays nor is one
-	// Relay also keeps reservations at relays while the host is not reachable, and advertises their addresses. Peers
-	// before 0.7.0 need that.
-	Relay  bool
-	Relays []string // multiaddrs with /p2p/ID of relays to be reachable through
+	QUIC    bool     // QUIC as well as TCP; Listen needs a /quic-v1 address to accept it
+	NoRelay bool     // neither uses relays nor is one
+	Relays  []string // multiaddrs with /p2p/ID of relays to be reachable through
 	// HolePunch punches holes from the listening ports, also for QUIC, instead of from a TCP port of their own.
 	HolePunch bool
 	PortMap   bool // asks the router to forward the port (UPnP, NAT-PMP)
@@ -142,7 +139,7 @@ func New(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	nat, err := cfg.nat(self)
+	nat, err := cfg.nat()
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +204,7 @@ func (c *Config) check() error {
 		return errors.New("host: no membership, and no host without")
 	case c.Member == nil && c.MDNS:
 		return errors.New("host: mDNS needs a cluster's name")
-	case c.NoRelay && (c.Relay || c.HolePunch || len(c.Relays) > 0):
+	case c.NoRelay && (c.HolePunch || len(c.Relays) > 0):
 		return errors.New("host: relays are turned off, but another option needs them")
 	case c.Reach != "" && c.Reach != Public && c.Reach != Private:
 		return fmt.Errorf("host: reach is %q; it may be %q, %q or empty", c.Reach, Public, Private)

@@ -1,31 +1,25 @@
 package host
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/libp2p/go-libp2p/p2p/host/autorelay"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 )
 
-// relayPoll is how often a peer that needs relays looks among its connections. The first look finds none.
-const relayPoll = 5 * time.Second
-
 // crossesNAT reports whether an option is on for which libp2p has to find out how others see this host.
 func (c *Config) crossesNAT() bool {
-	return c.Relay || c.HolePunch || c.PortMap || len(c.Relays) > 0
+	return c.HolePunch || c.PortMap || len(c.Relays) > 0
 }
 
 // nat returns the options for libp2p's own NAT traversal. Apart from the transport for relayed connections, it is all
 // off unless asked for: on a private network, peers cannot find out how the internet sees them.
-func (c *Config) nat(self *late) ([]libp2p.Option, error) {
+func (c *Config) nat() ([]libp2p.Option, error) {
 	opts := []libp2p.Option{libp2p.EnableRelay()}
 	if c.NoRelay {
 		opts[0] = libp2p.DisableRelay()
@@ -48,8 +42,7 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 	if c.HolePunch {
 		opts = append(opts, libp2p.EnableHolePunching())
 	}
-	switch {
-	case len(c.Relays) > 0:
+	if len(c.Relays) > 0 {
 		var infos []peer.AddrInfo
 		for _, s := range c.Relays {
 			info, err := peer.AddrInfoFromString(s)
@@ -59,9 +52,6 @@ func (c *Config) nat(self *late) ([]libp2p.Option, error) {
 			infos = append(infos, *info)
 		}
 		opts = append(opts, libp2p.EnableAutoRelayWithStaticRelays(infos))
-	case c.Relay:
-		opts = append(opts, libp2p.EnableAutoRelayWithPeerSource(self.connected, autorelay.WithMinCandidates(1),
-			autorelay.WithBootDelay(0), autorelay.WithMinInterval(relayPoll), autorelay.WithBackoff(relayPoll)))
 	}
 	return opts, nil
 }
@@ -139,20 +129,3 @@ func relayed(h host.Host) (all []ma.Multiaddr) {
 type late struct{ h atomic.Pointer[host.Host] }
 
 func (l *late) set(h host.Host) { l.h.Store(&h) }
-
-// connected lists up to n connected members as candidate relays.
-func (l *late) connected(ctx context.Context, n int) <-chan peer.AddrInfo {
-	found := make(chan peer.AddrInfo, n)
-	defer close(found)
-	h := l.h.Load()
-	if h == nil || ctx.Err() != nil {
-		return found
-	}
-	for _, id := range (*h).Network().Peers() {
-		if len(found) == n {
-			break
-		}
-		found <- (*h).Peerstore().PeerInfo(id)
-	}
-	return found
-}

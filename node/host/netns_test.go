@@ -240,7 +240,7 @@ func TestAPeerBehindARouterIsReachedThroughARelay(t *testing.T) {
 	if !netns(t) {
 		return
 	}
-	hub := start(t, tcpAt(near), func(c *Config) { c.Relay, c.Reach = true, Public })
+	hub := start(t, tcpAt(near), func(c *Config) { c.Reach = Public })
 	relaying(t, hub, everybody{})
 	at := info(hub).Addrs[0].String() + "/p2p/" + hub.ID().String()
 	hidden := start(t, tcpAt(far), func(c *Config) {

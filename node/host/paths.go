@@ -201,7 +201,7 @@ func (h *Host) reopen(ctx context.Context, p peer.ID) {
 // open.
 func (h *Host) OfferRelay(ctx context.Context, to peer.ID) {
 	if p := h.paths.Load(); p != nil && p.relay != nil {
-		_, _ = h.askPath(ctx, to, askAdvertise, nil) // Peers before 0.7.0 refuse.
+		_, _ = h.askPath(ctx, to, askAdvertise, nil) // It is only a hint.
 	}
 }
 

@@ -179,7 +179,8 @@ func TestPeersBehindTwoRoutersPunchAHole(t *testing.T) {
 	// libp2p believes four.
 	var open []*Host
 	for i := range 4 {
-		open = append(open, at(fmt.Sprintf("1.%d.0.1", i+1), "", func(c *Config) { c.Relay, c.Reach = true, Public }))
+		public := func(c *Config) { c.HolePunch, c.Reach = true, Public }
+		open = append(open, at(fmt.Sprintf("1.%d.0.1", i+1), "", public))
 	}
 	relaying(t, open[0], everybody{})
 	relay := open[0].Addrs()[0].String() + "/p2p/" + open[0].ID().String()

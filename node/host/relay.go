@@ -37,7 +37,7 @@ func newRelayService(h *Host, cluster Cluster) (_ *relayService, err error) {
 	res.MaxCircuits, res.BufferSize = maxCircuits, relayBuffer
 	s := &relayService{cluster: cluster}
 	s.Relay, err = relay.New(h.Host, relay.WithResources(res), relay.WithInfiniteLimits(), relay.WithACL(s),
-		relay.WithMetricsTracer(s), relay.WithReservationAddressFilter(func(ma.Multiaddr) bool { return h.cfg.Relay }))
+		relay.WithMetricsTracer(s), relay.WithReservationAddressFilter(func(ma.Multiaddr) bool { return false }))
 	if err != nil {
 		return nil, fmt.Errorf("host: start the relay: %w", err)
 	}

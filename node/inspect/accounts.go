@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Questions that a job's owner puts to other peers. Releases before 0.5.0 refuse them.
+// Questions that a job's owner puts to other peers.
 const (
 	queryAccount  = "account"  // accounting.Account of the job in ID
 	queryHoldings = "holdings" // accounting.Holdings

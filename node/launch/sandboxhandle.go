@@ -17,11 +17,6 @@ type SandboxHandle struct {
 	sandbox *sandbox
 }
 
-// Visit is the former name of SandboxHandle.
-//
-// Deprecated: use SandboxHandle.
-type Visit = SandboxHandle
-
 // OpenSandbox opens the sandbox of the job of s. The sandbox stays until Leave.
 func (l *Launcher) OpenSandbox(ctx context.Context, s Spec) (*SandboxHandle, error) {
 	l.mu.Lock()
@@ -37,13 +32,6 @@ func (l *Launcher) OpenSandbox(ctx context.Context, s Spec) (*SandboxHandle, err
 		return nil, err
 	}
 	return &SandboxHandle{l, box}, nil
-}
-
-// Visit is the former name of OpenSandbox.
-//
-// Deprecated: use OpenSandbox.
-func (l *Launcher) Visit(ctx context.Context, s Spec) (*SandboxHandle, error) {
-	return l.OpenSandbox(ctx, s)
 }
 
 // Leave releases the handle.

@@ -22,7 +22,7 @@ var (
 	ErrFull    = errors.New("link: full") // the text names the limit
 	ErrTooLong = errors.New("link: frame too long")
 	ErrRefused = errors.New("link: refused") // by either side; the text says why
-	ErrVersion = fmt.Errorf("%w: no common wire version", ErrRefused)
+	ErrVersion = fmt.Errorf("%w: another wire version", ErrRefused)
 	ErrClosed  = errors.New("link: closed")
 )
 
@@ -67,22 +67,19 @@ const (
 
 // Hello is what each side says of itself as a link begins.
 type Hello struct {
-	Versions    [2]uint16 `cbor:"1,keyasint"` // lowest and highest wire version it speaks
+	// Versions has the sender's wire version twice. Every release reads this field, so that it can name the version
+	// that it refuses. Those up to 0.7.0 take it for a range.
+	Versions    [2]uint16 `cbor:"1,keyasint"`
 	Cluster     string    `cbor:"2,keyasint"`
 	Peer        string    `cbor:"3,keyasint"` // its peer ID; New fills it in
 	Incarnation uint64    `cbor:"4,keyasint"` // rises with every start of the peer
 	// Session is a random number that the opener draws. It ties the link's two streams together,
 	// and the acceptor repeats it.
-	Session  uint64   `cbor:"5,keyasint"`
-	Advert   []byte   `cbor:"6,keyasint,omitempty"`
-	Addrs    []string `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
-	Features uint64   `cbor:"8,keyasint,omitempty"` // additions to the wire version, a bit each
+	Session uint64   `cbor:"5,keyasint"`
+	Advert  []byte   `cbor:"6,keyasint,omitempty"`
+	Addrs   []string `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
 	// Resume is the Session of the sender's resting link to the receiver, or 0.
 	Resume uint64 `cbor:"9,keyasint,omitempty"`
-
-	// Version is the newest version that both sides speak. It is not sent: the mesh sets it in the
-	// Hello that it gives to Handler.Up.
-	Version uint16 `cbor:"-"`
 }
 
 // Handler is told what happens on links. For each peer, calls of Up and Down alternate, and Frames
@@ -106,11 +103,8 @@ type Config struct {
 	Host    host.Host
 	Hello   Hello   // required: versions, cluster, incarnation
 	Handler Handler // required
-
-	// Required is the bits of Hello.Features without which a peer is refused, with ErrVersion.
-	Required uint64
-	// RequiredOf, if set, returns further such bits for the sender of a Hello.
-	RequiredOf func(*Hello) uint64
+	// Release is this peer's, such as "0.8.0", for the refusal of a peer with another wire version.
+	Release string
 
 	// Bulk serves a stream that another peer opened with OpenBulk. The stream
 	// is closed when it returns, and reset when the link goes. nil: refused.
@@ -180,6 +174,6 @@ type Status struct {
 	Bulk        int    // open bulk streams, both ways
 	Err         string // why it is not up, as far as is known
 	BannedUntil time.Time
-	// OtherVersion says that its last link was refused because there is no wire version in common.
+	// OtherVersion says that its last link was refused because it has another wire version.
 	OtherVersion bool
 }

@@ -21,8 +21,7 @@ func TestFramesGoBothWaysInOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			k := keys(t, 2)
 			n := [2]*node{newNode(t, k[0], 0, nil), newNode(t, k[1], 0, func(c *Config) {
-				c.Hello.Versions, c.Hello.Advert, c.Hello.Addrs = [2]uint16{1, 3}, []byte("four CPUs"),
-					[]string{"/ip4/127.0.0.1/tcp/1"}
+				c.Hello.Advert, c.Hello.Addrs = []byte("four CPUs"), []string{"/ip4/127.0.0.1/tcp/1"}
 			})}
 			connect(t, n[first], n[1-first])
 			for from, a := range n {
@@ -56,7 +55,7 @@ func TestFramesGoBothWaysInOrder(t *testing.T) {
 				}
 			}
 			e, ups := n[0].last(true)
-			if ups != 1 || string(e.hello.Advert) != "four CPUs" || e.hello.Version != 1 || len(e.hello.Addrs) != 1 ||
+			if ups != 1 || string(e.hello.Advert) != "four CPUs" || len(e.hello.Addrs) != 1 ||
 				e.hello.Peer != n[1].name {
 				t.Errorf("up %d times, last with %+v", ups, e.hello)
 			}
@@ -105,37 +104,21 @@ func TestPeersThatDialEachOtherHaveOneLink(t *testing.T) {
 	}
 }
 
-// behaviour 233: peers of two wire versions take the newest both speak.
-func TestTheNewestCommonVersionIsTaken(t *testing.T) {
-	for _, c := range []struct {
-		a, b [2]uint16
-		want uint16
-	}{
-		{[2]uint16{1, 3}, [2]uint16{2, 5}, 3}, {[2]uint16{4, 9}, [2]uint16{1, 4}, 4},
-		{[2]uint16{1, 2}, [2]uint16{3, 4}, 0}, {[2]uint16{3, 4}, [2]uint16{1, 2}, 0},
-	} {
-		got, ok := Negotiate(c.a, c.b)
-		if ok != (c.want != 0) || ok && got != c.want {
-			t.Errorf("%v and %v: %d, %v; want %d", c.a, c.b, got, ok, c.want)
-		}
-	}
-}
-
-// behaviour 233: peers without a common version refuse at join, and both sides
+// behaviour 233: peers of different versions refuse at join, and both sides
 // name both.
 func TestWithoutACommonVersionBothSidesNameBoth(t *testing.T) {
 	for first := range 2 {
 		k := keys(t, 2)
 		n := [2]*node{
-			newNode(t, k[0], 0, func(c *Config) { c.Hello.Versions = [2]uint16{1, 2} }),
-			newNode(t, k[1], 0, func(c *Config) { c.Hello.Versions = [2]uint16{3, 4} }),
+			newNode(t, k[0], 0, func(c *Config) { c.Hello.Versions = [2]uint16{3, 3} }),
+			newNode(t, k[1], 0, func(c *Config) { c.Hello.Versions = [2]uint16{4, 4} }),
 		}
 		if err := n[1-first].mesh.Keep(n[first].name); err != nil { // the other side wants to know too
 			t.Fatal(err)
 		}
 		err := n[first].mesh.Connect(t.Context(), n[1-first].addr)
-		if !errors.Is(err, ErrVersion) || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "1 to 2") ||
-			!strings.Contains(err.Error(), "3 to 4") {
+		if !errors.Is(err, ErrVersion) || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "version 3") ||
+			!strings.Contains(err.Error(), "version 4") {
 			t.Fatalf("connecting ends with %v", err)
 		}
 		var text string
@@ -145,24 +128,12 @@ func TestWithoutACommonVersionBothSidesNameBoth(t *testing.T) {
 					text = s.Err
 				}
 			}
-			return strings.Contains(text, "1 to 2") && strings.Contains(text, "3 to 4")
+			return strings.Contains(text, "version 3") && strings.Contains(text, "version 4")
 		})
 		for _, x := range n {
 			if _, ups := x.last(true); ups != 0 {
 				t.Error("a link came up")
 			}
-		}
-	}
-}
-
-func TestAPeerWithoutTheRequiredFeaturesIsToldToUpgrade(t *testing.T) {
-	for first := range 2 {
-		k := keys(t, 2)
-		recent := newNode(t, k[first], 0, func(c *Config) { c.Hello.Features, c.Required = 7, 3 })
-		old := newNode(t, k[1-first], 0, func(c *Config) { c.Hello.Features = 1 })
-		err := old.mesh.Connect(t.Context(), recent.addr)
-		if !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), old.name+" runs a release") {
-			t.Errorf("connecting ends with %v", err)
 		}
 	}
 }

@@ -16,7 +16,7 @@ const (
 	moveAskEvery = time.Second
 	// moveBulkWait is how long a move waits for bulk streams, which end with the old connection.
 	moveBulkWait = 20 * time.Second
-	// moveWithin is when a link that has not moved is ended instead. Peers before 0.7.0 refuse to move.
+	// moveWithin is when a link that has not moved is ended instead.
 	moveWithin = 25 * time.Second
 	// spareAfter is the age at which a relayed connection that no link uses is closed.
 	spareAfter = 3 * time.Second

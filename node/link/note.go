@@ -151,17 +151,3 @@ func clip(s string) string {
 	}
 	return s
 }
-
-// Negotiate is the newest version in both ranges.
-func Negotiate(a, b [2]uint16) (uint16, bool) {
-	v := min(a[1], b[1])
-	return v, v >= a[0] && v >= b[0]
-}
-
-// speaks says a range of versions in words.
-func speaks(v [2]uint16) string {
-	if v[0] == v[1] {
-		return fmt.Sprintf("wire version %d", v[0])
-	}
-	return fmt.Sprintf("wire versions %d to %d", v[0], v[1])
-}

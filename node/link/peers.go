@@ -180,7 +180,7 @@ func (m *Mesh) up(l *link) bool {
 		return false
 	default:
 		m.log.Info("link is up", "peer", l.name, "addr", l.streams[Control].Conn().RemoteMultiaddr().String(),
-			"incarnation", l.hello.Incarnation, "version", l.hello.Version)
+			"incarnation", l.hello.Incarnation)
 		m.cfg.Handler.Up(l.name, l.hello)
 	}
 	m.mu.Lock()

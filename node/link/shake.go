@@ -55,7 +55,7 @@ func (m *Mesh) greeting(id peer.ID, session uint64) Hello {
 	return h
 }
 
-// checkHello checks the other side's Hello and sets its Version.
+// checkHello checks the other side's Hello.
 func (m *Mesh) checkHello(id peer.ID, h *Hello) error {
 	if h.Peer != id.String() {
 		return violation(fmt.Sprintf("it says that it is peer %q", h.Peer))
@@ -67,26 +67,9 @@ func (m *Mesh) checkHello(id peer.ID, h *Hello) error {
 			fmt.Sprintf("peer %s is in cluster %s, peer %s in cluster %s", h.Peer, h.Cluster, m.name, own.Cluster),
 		}
 	}
-	v, ok := Negotiate(own.Versions, h.Versions)
-	if !ok {
-		return &refusal{
-			refusedVersion,
-			fmt.Sprintf("peer %s speaks %s, peer %s speaks %s: run releases of raygo that have one in common",
-				h.Peer, speaks(h.Versions), m.name, speaks(own.Versions)),
-		}
+	if h.Versions != own.Versions {
+		return m.otherVersion(id, h.Versions[1])
 	}
-	required := m.cfg.Required
-	if m.cfg.RequiredOf != nil {
-		required |= m.cfg.RequiredOf(h)
-	}
-	if required&^h.Features != 0 {
-		return &refusal{
-			refusedVersion,
-			fmt.Sprintf("peer %s runs a release of raygo that is too old for peer %s: upgrade it, "+
-				"and keep its data directory", h.Peer, m.name),
-		}
-	}
-	h.Version = v
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if e := m.peers[h.Peer]; e != nil && h.Incarnation < e.incarnation {
@@ -121,6 +104,9 @@ func (m *Mesh) open(ctx context.Context, id peer.ID) error {
 	}
 	own := m.greeting(id, rand.Uint64()|1)
 	h, err := greet(streams, &own)
+	if errors.Is(err, ErrVersion) {
+		return m.explainRefusal(id, err)
+	}
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -64,9 +63,9 @@ func (m *Mesh) noticed(from string, e topic.Notice) {
 func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs, a.Relays = m.incarnation, m.Addrs(), m.host.OwnRelays()
-	a.Wire = [2]uint16{wire.Version, wire.Version}
+	a.Wire = wireVersions
 	if m.letsRest(a.Addrs) {
-		a.Rests, a.Renews = uint64(msg.AllFeatures), m.membership.Authority != nil && !m.cfg.Client
+		a.Rests, a.Renews = true, m.membership.Authority != nil && !m.cfg.Client
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -144,7 +143,7 @@ func (m *Mesh) followAddrs() {
 	own, addrs := m.roster.ownAdvert(), m.Addrs()
 	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs))) &&
 		ipc.HostIn(own.Addrs) == ipc.HostIn(addrs) && slices.Equal(own.Relays, m.host.OwnRelays())
-	if !m.cfg.Client && (!same || m.letsRest(addrs) != (own.Rests != 0)) {
+	if !m.cfg.Client && (!same || m.letsRest(addrs) != own.Rests) {
 		m.Advertise(false)
 	}
 }
@@ -155,9 +154,7 @@ func (m *Mesh) letsRest(addrs []string) bool {
 	if m.cfg.Client {
 		return m.stays.Load()
 	}
-	isRelayed := func(addr string) bool { return strings.Contains(addr, "/p2p-circuit") }
-	return m.membership.Role() == member.RolePeer && len(addrs) > 0 &&
-		(!m.host.IsPrivate() || slices.ContainsFunc(addrs, isRelayed))
+	return m.membership.Role() == member.RolePeer && len(addrs) > 0 && !m.host.IsPrivate()
 }
 
 // nextIncarnation returns a number above that of every earlier run, even if the clock went back.

@@ -81,7 +81,7 @@ func (m *Mesh) isAnnounced() bool { return !m.cfg.Client || m.stays.Load() }
 // callsBack reports whether another member is a client whose link to this one may rest. It dials only peers that stand
 // on the rings. The mutex is held.
 func (w *roster) callsBack(o *otherPeer) bool {
-	return o.advert.Client != nil && o.advert.Rests != 0 && !w.m.cfg.Client && w.own.Rests != 0
+	return o.advert.Client != nil && o.letsRest() && !w.m.cfg.Client && w.own.Rests
 }
 
 // CallBack implements link.Rester. It returns when the client has been asked.

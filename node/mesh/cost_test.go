@@ -82,7 +82,7 @@ func newIdentity(t testing.TB) (crypto.PrivKey, string) {
 func (c crowd) newcomer() *gossip.Advert {
 	_, id := newIdentity(c.t)
 	return &gossip.Advert{
-		Peer: id, Incarnation: 1, Rests: uint64(msg.AllFeatures), Addrs: []string{"/ip4/127.0.0.1/tcp/1/p2p/" + id},
+		Peer: id, Incarnation: 1, Rests: true, Wire: wireVersions, Addrs: []string{"/ip4/127.0.0.1/tcp/1/p2p/" + id},
 	}
 }
 

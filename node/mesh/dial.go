@@ -280,6 +280,11 @@ func (m *Mesh) refused() error {
 			return fmt.Errorf("peer %s refuses this one: %w", r.Peer, r.Err)
 		}
 	}
+	for _, l := range m.Links.Peers() {
+		if l.OtherVersion {
+			return errors.New(l.Err)
+		}
+	}
 	return nil
 }
 

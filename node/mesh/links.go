@@ -19,10 +19,9 @@ import (
 func (m *Mesh) newLinks() (*link.Mesh, error) {
 	m.cfg.Registerer.MustRegister(scrape.Func(m.metrics))
 	cfg := link.Config{
-		Host: m.host, Hello: m.hello(), Handler: (*linkHandler)(m), Admit: m.admit,
+		Host: m.host, Hello: m.hello(), Release: m.cfg.Advert.Version, Handler: (*linkHandler)(m), Admit: m.admit,
 		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
-		Required: uint64(msg.RequiredFeatures), RequiredOf: requiredOf,
 		Rest: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured, Arriving: m.roster.markHeard,
 	}
 	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
@@ -32,20 +31,15 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 	return link.New(cfg)
 }
 
-// requiredOf is link.Config.RequiredOf. A member that offers no resources is a client.
-func requiredOf(h *link.Hello) uint64 {
-	if a, err := advertIn(h.Peer, h); err != nil || a.Totals == nil { // Up deals with a bad advert
-		return 0
-	}
-	return uint64(msg.RequiredOfPeers)
-}
+// wireVersions is link.Hello.Versions of this build.
+var wireVersions = [2]uint16{wire.Version, wire.Version}
 
 // hello is what this peer says first on every link.
 func (m *Mesh) hello() link.Hello {
 	advert := m.roster.ownAdvert()
 	return link.Hello{
-		Versions: [2]uint16{wire.Version, wire.Version}, Cluster: m.membership.ClusterID(),
-		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs, Features: uint64(msg.AllFeatures),
+		Versions: wireVersions, Cluster: m.membership.ClusterID(),
+		Incarnation: m.incarnation, Advert: advert.Bytes(), Addrs: advert.Addrs,
 	}
 }
 

@@ -117,7 +117,7 @@ func (m *Mesh) useLastListen(cfg *host.Config) bool {
 		return false
 	}
 	cfg.Listen = last.Listen
-	if last.NoRelay && !cfg.Relay && !cfg.HolePunch {
+	if last.NoRelay && !cfg.HolePunch {
 		cfg.NoRelay = true
 	}
 	if len(cfg.Announce) == 0 {

@@ -212,7 +212,7 @@ func (m *Mesh) openParts() (err error) {
 
 // openLane opens a connection for objects alone.
 func (m *Mesh) openLane(ctx context.Context, peer string) (swarm.Stream, error) {
-	if !m.FeaturesOf(peer).Has(msg.FeatureDirect) {
+	if !m.IsLinked(peer) {
 		return nil, link.ErrNoLane
 	}
 	lane, err := m.Links.OpenLane(ctx, peer)

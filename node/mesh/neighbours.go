@@ -9,7 +9,6 @@ import (
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // In a cluster that is larger than Config.FullMesh, a peer keeps connections only to its neighbours. All peers
@@ -26,9 +25,13 @@ func (m *Mesh) fullMesh() raygo.FullMesh { return raygo.FullMesh(m.cfg.FullMesh)
 // cut off from most of the cluster.
 const cutOffWithin = 40 * time.Second
 
-// standsOnRings reports whether a member is a peer whose release lets links rest, and that others can dial.
+// letsRest reports whether a member may count as linked without a connection. One of another version may not, since
+// only a handshake would refuse it.
+func (o *otherPeer) letsRest() bool { return o.advert.Rests && o.advert.Wire == wireVersions }
+
+// standsOnRings reports whether a member is a peer that lets its links rest, and that others can dial.
 func (o *otherPeer) standsOnRings() bool {
-	return o.advert.Rests != 0 && len(o.advert.Addrs) > 0 && o.advert.Client == nil
+	return o.letsRest() && len(o.advert.Addrs) > 0 && o.advert.Client == nil
 }
 
 // hasChanged reports whether a peer has come, gone or changed since the last call of choose.
@@ -76,7 +79,7 @@ func (w *roster) hasNeighbours() bool {
 	if w.m.cfg.Client { // It is not on the rings, and so does not count.
 		return w.m.fullMesh().IsLarge(len(w.index.rings.places)-1) && !w.m.reads
 	}
-	return w.m.fullMesh().IsLarge(len(w.index.rings.places)) && w.own.Rests != 0
+	return w.m.fullMesh().IsLarge(len(w.index.rings.places)) && w.own.Rests
 }
 
 // isLarge reports whether the cluster is too large for a full mesh, here or at other peers. The dead count while they
@@ -139,10 +142,7 @@ func (w *roster) assume(id string) {
 	a := o.advert
 	w.mu.Unlock()
 	role := roleIn(a.Client)
-	l := &linkedPeer{
-		isPeer: role == member.RolePeer, rests: true, incarnation: a.Incarnation,
-		features: msg.Features(a.Rests) & msg.AllFeatures,
-	}
+	l := &linkedPeer{isPeer: role == member.RolePeer, rests: true, incarnation: a.Incarnation}
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
 		w.linked[id] = l
@@ -151,7 +151,7 @@ func (w *roster) assume(id string) {
 		changed := o.advert != a || o.isAccused()
 		w.mu.Unlock()
 		w.rests(id)
-		up := upOf(a, l.features)
+		up := upOf(a)
 		up.Resting = true
 		w.m.cfg.Handler.LinkUp(id, role, up)
 		if changed {
@@ -175,7 +175,7 @@ func (w *roster) offerAnew(id string) {
 		w.mu.Unlock()
 		return
 	}
-	up := upOf(o.advert, l.features)
+	up := upOf(o.advert)
 	up.Resting = l.rests
 	up.Doubted = l.rests && o.isAccused()
 	restarted := l.rests && l.incarnation != o.advert.Incarnation
@@ -269,7 +269,7 @@ func (h *linkHandler) Addrs(peer string) []string {
 func (h *linkHandler) Resumes(peer string, hello link.Hello) bool {
 	m := (*Mesh)(h)
 	_, err := advertIn(peer, &hello)
-	return err == nil && m.isAsAdvertised(peer) && m.FeaturesOf(peer) == msg.Features(hello.Features)&msg.AllFeatures
+	return err == nil && m.isAsAdvertised(peer)
 }
 
 // Rested implements link.Rester.

@@ -89,8 +89,6 @@ type linkedPeer struct {
 	listenAddrs []ma.Multiaddr
 	// isPeer says that the member has the role of a peer, and is no client.
 	isPeer bool
-	// features are the protocol features that both sides have.
-	features msg.Features
 	// hidden says that the peer has dialled this one, and cannot be dialled in turn.
 	hidden bool
 	// rests says that the link has no connection at present.

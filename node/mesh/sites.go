@@ -95,7 +95,7 @@ func (v *siteView) Importer(ctx context.Context, w *swarm.Want) string {
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, 2*m.Links.RoundTrip(w.Maker))
 		defer cancel()
-		// Without an answer, as from a peer before 0.7.0, this peer fetches for itself.
+		// Without an answer, this peer fetches for itself.
 		_ = m.Ask(ctx, arbiter, wire.OpImport, &wire.ImportAsk{Object: hashOf(name)}, &answer)
 	}
 	if answer.Peer == m.id {

@@ -57,7 +57,7 @@ func (w *roster) strain() int { return max(int(w.strainNow.Load()), 1) }
 func (w *roster) needs(id string) bool {
 	w.mu.Lock()
 	o, isLinked := w.others[id], w.linked[id] != nil
-	maySpare := o != nil && o.standsOnRings() && w.own.Rests != 0 && !w.m.cfg.Client
+	maySpare := o != nil && o.standsOnRings() && w.own.Rests && !w.m.cfg.Client
 	wasSpare := maySpare && o.last.spare
 	w.mu.Unlock()
 	if !isLinked {

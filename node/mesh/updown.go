@@ -43,10 +43,7 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if w.m.cfg.Host.Transport != nil { // a simulated router changes the IP, and tryAddrs cannot reach that network
 		sure, others = append(sure, others...), nil
 	}
-	l := &linkedPeer{
-		listenAddrs: sure, isPeer: role == member.RolePeer, features: msg.Features(h.Features) & msg.AllFeatures,
-		incarnation: h.Incarnation,
-	}
+	l := &linkedPeer{listenAddrs: sure, isPeer: role == member.RolePeer, incarnation: h.Incarnation}
 	w.mu.Lock()
 	gone := w.absent[id]
 	delete(w.absent, id)
@@ -76,14 +73,14 @@ func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, er
 	if !w.m.reads { // a reader takes no part in gossip
 		w.tell(&gossip.LinkUp{Peer: id, Incarnation: h.Incarnation, Advert: &a})
 	}
-	return upOf(offer, l.features), nil
+	return upOf(offer), nil
 }
 
 // upOf is what the scheduler is told of a peer.
-func upOf(a *gossip.Advert, features msg.Features) *msg.PeerUp {
+func upOf(a *gossip.Advert) *msg.PeerUp {
 	up := &msg.PeerUp{
 		Peer: a.Peer, Incarnation: a.Incarnation, Totals: a.Totals, Labels: a.Labels, Tier: a.Tier,
-		Draining: a.Draining, Transient: a.Transient, Features: features,
+		Draining: a.Draining, Transient: a.Transient,
 	}
 	up.Platform = python.Platform(a.Platform, a.Pythons)
 	if id, err := peer.Decode(a.Peer); err == nil {

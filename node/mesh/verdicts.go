@@ -66,7 +66,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	switch e.Health {
 	case gossip.Gone:
 		o.note(onDropped, now)
-		if w.isLarge() && o.advert.Rests != 0 { // Anybody else is watched by all that know of it.
+		if w.isLarge() && o.letsRest() { // Anybody else is watched by all that know of it.
 			w.rumoursDue[e.Peer] = now.Add(w.accuseAfter(e.Peer))
 		}
 	case gossip.Suspected:

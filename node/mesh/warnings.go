@@ -108,7 +108,7 @@ func (m *Mesh) alone() string {
 
 // onlyLoopback reports whether this peer works with other machines that cannot dial it.
 func (m *Mesh) onlyLoopback() bool {
-	if !m.cfg.KeepPort || m.membership.Loopback || len(m.cfg.Host.Announce) > 0 || m.cfg.Host.Relay {
+	if !m.cfg.KeepPort || m.membership.Loopback || len(m.cfg.Host.Announce) > 0 {
 		return false
 	}
 	for _, l := range m.Links.Peers() {

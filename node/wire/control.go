@@ -111,7 +111,7 @@ type JobNews struct {
 	// of a job that has ended.
 	Driver []byte `cbor:"2,keyasint,omitempty"`
 	Row    []byte `cbor:"3,keyasint,omitempty"`
-	// ShortLog is that of ipc.JobRow, in Unix seconds. A peer before 0.7.0 refuses it.
+	// ShortLog is that of ipc.JobRow, in Unix seconds.
 	ShortLog int64 `cbor:"4,keyasint,omitempty"`
 }
 

@@ -3,19 +3,14 @@
 //
 // A frame of these streams is a head of two bytes, the version and the kind, and a body. Bodies are
 // core-deterministic CBOR with integer keys, except for Gossip, whose body is the gossip package's
-// own, and Part. Kinds and keys are only ever added; a kind that a peer does not know is skipped,
-// so that a newer peer may say more.
+// own, and Part. Peers link only if they have the same Version, so a release that changes what peers
+// say, or rely on, raises it. A kind or a key that a peer does not know is skipped. Some of these
+// types are also stored, such as JobInfo in a job's log: never give one of their keys a new meaning.
 //
 // A frame has at most MaxFrame bytes. Batches that are longer are sent as several
 // messages of their kind. A single message that is longer is cut into frames of
 // the kind Part, one after the other on the same stream, up to MaxMessage. A message that lists the
-// arguments of a task may have MaxLongMessage bytes, between peers with msg.FeatureLong.
-//
-// History:
-//
-//	1  the first
-//	2  what processes ask, and are told, has kinds of its own
-//	3  detached jobs are logs that raft keeps; kinds 23 to 29 have new meanings
+// arguments of a task may have MaxLongMessage bytes.
 //
 // This package is a part of the peer, and not for programs to import.
 package wire
@@ -29,8 +24,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 )
 
-// Version is the version of this package's frames.
-const Version = 3
+// Version is the version of all that peers say to each other. Releases 0.1.0 to 0.7.0 have version 3.
+const Version = 4
 
 // Limits of frames and of what is put together from them.
 const (
@@ -139,7 +134,7 @@ const (
 	KindOwnerless
 )
 
-// KindReferral is skipped by peers before 0.7.0.
+// KindReferral is the kind of a msg.Referral.
 const KindReferral = KindOwnerless + 1
 
 var (
@@ -157,9 +152,9 @@ func must[M any](m M, err error) M {
 	return m
 }
 
-// limitOf is the most bytes of a message of a kind. long says that both peers have msg.FeatureLong.
-func limitOf(k Kind, long bool) int {
-	if long && (k == KindAssign || k == KindBring) {
+// limitOf is the most bytes of a message of a kind.
+func limitOf(k Kind) int {
+	if k == KindAssign || k == KindBring {
 		return MaxLongMessage
 	}
 	return MaxMessage

@@ -103,16 +103,12 @@ func fresh(k Kind) msg.Message {
 
 // Encode calls each with the frames of a message, in order, and each may keep them. It splits a long
 // batch. If a single task or result does not fit, it goes on with the rest and returns a *TooLargeError.
-func Encode(m msg.Message, each func(frame []byte) error) error { return EncodeFor(0, m, each) }
-
-// EncodeFor is Encode for a peer with these features.
-func EncodeFor(features msg.Features, m msg.Message, each func(frame []byte) error) error {
+func Encode(m msg.Message, each func(frame []byte) error) error {
 	var left []msg.Message
-	long := features.Has(msg.FeatureLong)
-	if err := encode(m, long, each, &left); err != nil || left == nil {
+	if err := encode(m, each, &left); err != nil || left == nil {
 		return err
 	}
-	return &TooLargeError{Unsent: left, limit: limitOf(kinds[reflect.TypeOf(m)], long)}
+	return &TooLargeError{Unsent: left, limit: limitOf(kinds[reflect.TypeOf(m)])}
 }
 
 // TooLargeError names the parts of a message that were not sent. It matches ErrTooLarge.
@@ -128,7 +124,7 @@ func (*TooLargeError) Unwrap() error { return ErrTooLarge }
 
 // encode passes each the frames of one message. A large message is halved while it has a list to
 // halve, and is then cut into parts. One above its limit is added to unsent instead.
-func encode(m msg.Message, long bool, each func(frame []byte) error, unsent *[]msg.Message) error {
+func encode(m msg.Message, each func(frame []byte) error, unsent *[]msg.Message) error {
 	k := kinds[reflect.TypeOf(m)]
 	if k == 0 {
 		return fmt.Errorf("encode %T: %w", m, ErrFrame)
@@ -141,12 +137,12 @@ func encode(m msg.Message, long bool, each func(frame []byte) error, unsent *[]m
 		return each(b)
 	}
 	if left, right := halves(m); left != nil {
-		if err := encode(left, long, each, unsent); err != nil {
+		if err := encode(left, each, unsent); err != nil {
 			return err
 		}
-		return encode(right, long, each, unsent)
+		return encode(right, each, unsent)
 	}
-	if len(b) > limitOf(k, long) || listsTooMuch(m) {
+	if len(b) > limitOf(k) || listsTooMuch(m) {
 		*unsent = append(*unsent, m)
 		return nil
 	}

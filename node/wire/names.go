@@ -6,8 +6,7 @@ import raygo "github.com/raygo/raygo"
 type NameStep uint8
 
 // The steps. Package node/internal/names has the protocol. Names are given out by the directory, a replicated table,
-// and not by these messages. Steps 2, 3 and 5 were those of 0.2.0, and must not be used again: a client of 0.3.0
-// still sends 2 and 3, and needs an empty answer.
+// and not by these messages.
 const (
 	NameFind NameStep = 1 // who has the name?
 	NameList NameStep = 4 // which names does the user have?

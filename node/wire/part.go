@@ -31,7 +31,7 @@ func cut(b []byte, each func([]byte) error) error {
 
 // Joiner reassembles messages from their Parts. Each stream needs its own.
 type Joiner struct {
-	// Long allows the messages of msg.FeatureLong.
+	// Long allows messages of up to MaxLongMessage bytes. It is false for a sender that may not assign tasks.
 	Long bool
 
 	// have is the message's frame so far, and parts counts the Parts that it came in.
@@ -43,8 +43,8 @@ type Joiner struct {
 // was the last one.
 func (j *Joiner) Add(body []byte) (k Kind, whole []byte, done bool, err error) {
 	limit := MaxMessage
-	if len(j.have) >= headSize {
-		limit = limitOf(Kind(j.have[1]), j.Long)
+	if j.Long && len(j.have) >= headSize {
+		limit = limitOf(Kind(j.have[1]))
 	}
 	switch {
 	case len(body) < 2 || body[0] > partLast:

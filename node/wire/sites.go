@@ -1,6 +1,6 @@
 package wire
 
-// OpImport has an ImportAsk as its Body, and is answered by an ImportAnswer. Peers before 0.7.0 refuse it.
+// OpImport has an ImportAsk as its Body, and is answered by an ImportAnswer.
 const OpImport Op = 23
 
 // ImportAsk offers to fetch an object or a program from another site, for all peers of the sender's site.

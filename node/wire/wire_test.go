@@ -288,7 +288,8 @@ func TestLongMessagesAreCut(t *testing.T) {
 }
 
 func TestOneTaskThatIsTooLargeLeavesItsBatchAlone(t *testing.T) {
-	batch := &msg.Assign{Tasks: []msg.Assigned{{Award: 1}, {Award: 2, Args: make([]byte, MaxMessage)}, {Award: 3}}}
+	tooMany := make([]msg.Resolved, maxElements+1)
+	batch := &msg.Assign{Tasks: []msg.Assigned{{Award: 1}, {Award: 2, Values: tooMany}, {Award: 3}}}
 	var sent []uint32
 	err := Encode(batch, func(frame []byte) error {
 		m, err := Decode(frame)
@@ -306,12 +307,12 @@ func TestOneTaskThatIsTooLargeLeavesItsBatchAlone(t *testing.T) {
 	}
 }
 
-func TestALongAssignNeedsTheFeatureOnBothSides(t *testing.T) {
+func TestALongAssignNeedsAReaderThatAllowsIt(t *testing.T) {
 	a := &msg.Assign{Tasks: []msg.Assigned{{Award: 1, Args: bytes.Repeat([]byte("abc"), MaxMessage/2)}}}
 	for _, long := range []bool{true, false} {
 		r := Reader{Joiner: Joiner{Long: long}}
 		var got msg.Message
-		err := EncodeFor(msg.FeatureLong, a, func(b []byte) (err error) {
+		err := Encode(a, func(b []byte) (err error) {
 			_, got, _, err = r.Read(b)
 			return err
 		})
@@ -320,7 +321,7 @@ func TestALongAssignNeedsTheFeatureOnBothSides(t *testing.T) {
 		}
 	}
 	a.Tasks[0] = msg.Assigned{Values: make([]msg.Resolved, maxElements+1)}
-	if err := EncodeFor(msg.FeatureLong, a, func([]byte) error { return nil }); !errors.Is(err, ErrTooLarge) {
+	if err := Encode(a, func([]byte) error { return nil }); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("more values than a reader takes: %v", err)
 	}
 }

@@ -89,7 +89,7 @@
 // A Manifest or a Block repeats the grain of its request. Unless that is 0, its body begins with a u64
 // edition, which is 0 from a peer that is still fetching, and a Manifest may come out of order.
 //
-// This is version 1. Peers of 0.3.0 know only grain 0, and those of 0.4.0 only flag 1.
+// This is version 1.
 //
 // This package is a part of the peer, and not for programs to import.
 package swarm

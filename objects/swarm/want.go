@@ -48,7 +48,7 @@ type Want struct {
 	Maker string
 	// Direct takes an object's blocks from Maker without hashing them, and ignores CID. Other holders
 	// are used only if that pays, and their blocks are checked against the maker's digests. The fetch
-	// soon gives up if the maker fails. No peer of 0.3.0 may be among the holders.
+	// soon gives up if the maker fails.
 	Direct bool
 	// Patience, unless it is 0, ends a direct fetch with ErrUnreachable if the maker is silent for so long
 	// before the first block. It is for a caller that has other holders to turn to.

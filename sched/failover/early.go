@@ -38,7 +38,7 @@ func (c *Replica) IsReplaceable() bool { return c.roster != nil && c.roster.Keep
 // gain by that. One whose program ends with the owner's peer would not.
 func (c *Replica) goesOnWithout(owner string, runsScript bool) bool {
 	switch mode := c.Mode(); {
-	case c.log.Voters() < earlyVoters, mode.EndsWithOwner(), len(c.f.startAtOnce) > 0:
+	case c.log.Voters() < earlyVoters, mode.EndsWithOwner():
 		return false
 	case mode.ProgramHasEnded():
 		return true

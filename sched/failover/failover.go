@@ -96,8 +96,6 @@ type Jobs struct {
 	links map[string]*link
 	// transients has those of them that are transient, so that no job has to read all links.
 	transients map[string]bool
-	// startAtOnce has those that are executors with Traits.StartsAtOnce.
-	startAtOnce map[string]bool
 
 	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
 	// of other owners that it has open.
@@ -148,7 +146,7 @@ type link struct {
 func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs {
 	return &Jobs{
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
-		links: map[string]*link{}, transients: map[string]bool{}, startAtOnce: map[string]bool{},
+		links: map[string]*link{}, transients: map[string]bool{},
 		copies: map[raygo.JobID]*Replica{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
 		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
 	}
@@ -181,9 +179,6 @@ func inOrder[T any](m map[raygo.JobID]T) (all []T) {
 func (f *Jobs) PeerUp(peer string, traits Traits) {
 	if traits.Transient {
 		f.transients[peer] = true
-	}
-	if traits.StartsAtOnce && !traits.Client {
-		f.startAtOnce[peer] = true
 	}
 	l := f.links[peer]
 	if l != nil {
@@ -231,7 +226,6 @@ func (f *Jobs) PeerChanged(peer string) {
 	hadLink := f.links[peer] != nil
 	delete(f.links, peer)
 	delete(f.transients, peer)
-	delete(f.startAtOnce, peer)
 	for _, c := range f.Copies() {
 		c.peerChanged(peer)
 	}

@@ -23,8 +23,6 @@ type Traits struct {
 	Client bool
 	// Resting says that its connection is closed while idle, so a message to it costs a dial.
 	Resting bool
-	// StartsAtOnce says that it lacks msg.FeatureProceed, so an early election could have it repeat a task.
-	StartsAtOnce bool
 }
 
 // stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own

@@ -99,11 +99,6 @@ func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
 // Creation returns the actor's creation task. It is nil only for a dead actor.
 func (a *Actor) Creation() *Task { return a.creation }
 
-// Life is the former name of [Actor.Creation].
-//
-// Deprecated: use Creation.
-func (a *Actor) Life() *Task { return a.creation }
-
 // Alive reports whether an incarnation takes calls.
 func (a *Actor) Alive() bool { return a.Death == nil && !a.Dying && a.creation.Serves }
 

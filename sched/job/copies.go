@@ -22,11 +22,6 @@ const (
 	FetchBackoffMax = 5 * time.Second
 )
 
-// FetchPatience is the former name of [FetchesBeforeRemake].
-//
-// Deprecated: use FetchesBeforeRemake.
-const FetchPatience = FetchesBeforeRemake
-
 // Copies says where the bytes of a stored object are.
 type Copies struct {
 	// Holders are the peers, and the disks (see DiskOf), that have the bytes. The object is lost if

@@ -25,16 +25,14 @@ type Visiting struct {
 	Lasts bool
 }
 
+// Visit gives an embedded field the name that it has in the layout of the log.
+type Visit = msg.ProxyAttach
+
 // ProxyAttach is the entry that makes a process the guest of a visitor.
 type ProxyAttach struct {
-	Proc      raygo.ProcID
-	msg.Visit // a msg.ProxyAttach, under the released name of this field
+	Proc raygo.ProcID
+	Visit
 }
-
-// Visit is the former name of ProxyAttach.
-//
-// Deprecated: use ProxyAttach.
-type Visit = ProxyAttach
 
 // GuestLeft is the result that says that a visitor has no guest now. Leave gives up waiting for the next.
 type GuestLeft struct{ Visitor *Proc }

@@ -36,8 +36,8 @@ type State struct {
 	// every release understand. It never becomes true again.
 	plain bool
 
-	// extended is true once the log has an entry that 0.2.0 did not know. Snapshots say so, because an
-	// owner of 0.3.0 may otherwise hold such entries back.
+	// extended is true once the log has an entry that 0.2.0 did not know. Snapshots then end their
+	// classes with an Undefine, which is part of their stored form.
 	extended bool
 
 	// procs are the attached processes. The record of a driver's first process may stay after that

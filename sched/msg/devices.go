@@ -10,7 +10,7 @@ import (
 )
 
 // DevicesVariable in the Env of a class has a DeviceChoice, which the caller's peer has made from the class's other
-// variables. For a class that creates placement groups, it applies to their bundles. Peers before 0.6.0 ignore it.
+// variables. For a class that creates placement groups, it applies to their bundles.
 const DevicesVariable = "RAYGO_DEVICES"
 
 // DeviceChoice names the only devices that may be reserved, as in "GPU=2,3 TPU=0". Any device will do of a resource

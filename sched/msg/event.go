@@ -342,8 +342,6 @@ type PeerUp struct {
 	// Transient says that the peer's machine may go away at any time: see Config.Transient.
 	Transient bool
 
-	// Features are those that both peers have.
-	Features Features
 	// Resting says that the link has no connection, so the first message costs a dial. It is a hint:
 	// nothing is lost or reordered when it changes.
 	Resting bool

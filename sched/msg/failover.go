@@ -59,8 +59,6 @@ type Rejoin struct {
 	// does not know the session. With a Term of 0 the message only asks whether the session still
 	// counts, and accepts no owner.
 	NoLog bool `cbor:"4,keyasint,omitempty"`
-
-	// Key 5 is taken: with it, 0.4.0 asks followers to renew a script's lease.
 }
 
 // Referral answers a [Rejoin] that seeks an owner: the sender has accepted Owner, in a later Term.

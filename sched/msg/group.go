@@ -106,11 +106,6 @@ type Capacity struct {
 	Soon Space `cbor:"4,keyasint"`
 }
 
-// Room is the former name of Capacity.
-//
-// Deprecated: use Capacity.
-type Room = Capacity
-
 // Space is some of one peer's resources.
 type Space struct {
 	// Amounts has every resource except GPUs. Memory is in bytes.

@@ -39,11 +39,6 @@ type ProxyAttach struct {
 	Begins  bool         `cbor:"4,keyasint,omitempty"`
 }
 
-// Visit is the former name of ProxyAttach.
-//
-// Deprecated: use ProxyAttach.
-type Visit = ProxyAttach
-
 func (*ClassesReleased) event()   {}
 func (*ClassesReleased) message() {}
 func (*ClassesFreed) effect()     {}

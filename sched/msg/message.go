@@ -273,7 +273,7 @@ type Yielded struct {
 	PID int `cbor:"4,keyasint,omitempty"`
 
 	// Digest covers the item and all before it, or is 0. If it differs from that of an earlier attempt, the owner
-	// fails the task, or with Lenient warns. An older owner does neither.
+	// fails the task, or with Lenient warns.
 	Digest  uint64 `cbor:"5,keyasint,omitempty" joblog:"-"`
 	Lenient bool   `cbor:"6,keyasint,omitempty" joblog:"-"`
 }
@@ -350,7 +350,7 @@ type CopyObject struct {
 // Leaving says that the sender is draining. Owners place no new work there, and have the objects
 // that only it holds copied elsewhere.
 type Leaving struct {
-	// Undone takes that back. It is sent only to peers with FeatureCordon.
+	// Undone takes that back.
 	Undone bool `cbor:"1,keyasint,omitempty"`
 }
 

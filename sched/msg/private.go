@@ -59,7 +59,7 @@ func (d Detour) String() string {
 	return [Detours]string{
 		DetourDriver:      "a driver made it",
 		DetourAtOwner:     "its caller runs at the owner's peer",
-		DetourOff:         "direct calls were switched off, or a peer was draining or of an older release",
+		DetourOff:         "direct calls were switched off, or a peer was draining",
 		DetourCreation:    "it creates an actor",
 		DetourCheckpoints: "an actor with checkpoints or of another job made it or got it",
 		DetourOptions:     "its options need the owner, as a placement strategy or a limit does",

@@ -19,7 +19,7 @@ type backupBench struct {
 func newBackupBench(t *testing.T) *backupBench {
 	b := &backupBench{bench: newBench(t, nil, raygo.Options{NumReturns: 1})}
 	for _, peer := range []string{"b", "c"} {
-		b.o.g.PeerUp(&msg.PeerUp{Peer: peer, Totals: map[string]raygo.Quantity{}, Features: msg.AllFeatures})
+		b.o.g.PeerUp(&msg.PeerUp{Peer: peer, Totals: map[string]raygo.Quantity{}})
 	}
 	b.o.Join(2, "b")
 	b.report = b.give(b.submit(1))

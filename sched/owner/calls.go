@@ -203,7 +203,6 @@ func (a *actor) give() {
 	}
 	a.routes.claims = nil
 	for _, group := range a.groups {
-		group.box.Pipelines = d.peer == g.cfg.Self || g.peers[d.peer].features.Has(msg.FeatureMedium)
 		for c := group.box.Next(); c != nil; c = group.box.Next() {
 			t, _ := c.Task.(*task)
 			t.class.dispatcher.Remove(&t.Ticket)

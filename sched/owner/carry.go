@@ -34,15 +34,12 @@ func (t *task) assignment(a *msg.Assigned) {
 	t.holdUntilLogged(a)
 	t.fenceLagging()
 	t.lineage = needsBackup
-	if g := t.class.o.g; g.HasOtherStores() {
-		executor := g.peers[t.state.At]
-		// A client of 0.4.0 does not ask. It executes the calls of its proxies.
-		asksFirst := executor == nil || executor.features.Has(msg.FeatureBackups)
-		if t.class.storesMedium || !asksFirst {
+	if t.class.o.g.HasOtherStores() {
+		if t.class.storesMedium {
 			t.lineage = t.judgeLineage()
 		}
-		a.Rebuildable = asksFirst && t.lineage == rebuildable
-		a.Carry = t.mustCarry() || t.isReadNearby() || (!asksFirst && t.lineage != rebuildable)
+		a.Rebuildable = t.lineage == rebuildable
+		a.Carry = t.mustCarry() || t.isReadNearby()
 	}
 	if t.call != nil {
 		a.Pipeline, a.Follows = t.call.Pipeline()

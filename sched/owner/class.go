@@ -82,12 +82,6 @@ func (cl *Class) submit(r *msg.Submit) {
 	o, e := cl.o, &cl.o.submit
 	e.Submit, e.Created, e.Excess, e.Refused = *r, o.g.step.Now.UnixNano(), o.tooManyCalls(haltAt), cl.refusal(r)
 	e.Class, e.Upgrades = msg.ClassID(cl.state.Number), cl.state.Options.Upgrades()
-	if e.Upgrades != nil { // Older followers could not read the entry even of a refused one.
-		if why := o.g.refusesUpgrades(); why != nil {
-			o.refuseUpgrade(r, why)
-			return
-		}
-	}
 	if p := r.Published; p != nil {
 		e.Created -= int64(max(p.Age, 0))
 		if p.Peer != "" { // It runs already.

@@ -60,7 +60,7 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	ranking := rank.New(&b.step)
 	exec := executor.New(msg.Config{Self: "a"}, &b.step, ranking, b)
 	cfg := msg.Config{Self: "a", MaxTasks: 100, MaxArgs: 1 << 20, MaxValues: 1 << 20}
-	g := NewGroup(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, ranking, nil), exec)
+	g := NewOwners(cfg, &b.step, b, place.New(msg.Config{Self: "a"}, &b.step, ranking, nil), exec)
 	g.PeerUp(&msg.PeerUp{Peer: "b"})
 	here, spec := exec.Open(jobID, "a"), &msg.ClassOf{Class: 1, Job: jobID, Options: opts}
 	dispatch := func(tasks place.Owner) Dispatcher {

@@ -34,18 +34,6 @@ type Host interface {
 	Expire(id raygo.JobID, why string)
 }
 
-// Group is the former name of [Owners].
-//
-// Deprecated: use Owners.
-type Group = Owners
-
-// NewGroup is the former name of [NewOwners].
-//
-// Deprecated: use NewOwners.
-func NewGroup(cfg msg.Config, step *msg.Step, host Host, placer *place.Placer, exec *executor.Executor) *Owners {
-	return NewOwners(cfg, step, host, placer, exec)
-}
-
 // Owners has the Owner of each job that this peer owns, and what they share. It is not safe for
 // concurrent use.
 type Owners struct {
@@ -111,8 +99,7 @@ type peer struct {
 	// does not, and is not asked to keep copies.
 	offers bool
 
-	features msg.Features
-	hasCPU   bool
+	hasCPU bool
 
 	// drains is Step.Drains.
 	drains msg.Drains
@@ -162,7 +149,6 @@ func (g *Owners) PeerUp(e *msg.PeerUp) {
 		}
 	}
 	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
-	p.features = e.Features
 	g.shared = true
 	for _, o := range g.owners {
 		o.share()

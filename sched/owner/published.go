@@ -275,8 +275,7 @@ func (o *Owner) mayKeepPrivate(peer string) bool {
 	if peer == o.g.cfg.Self {
 		return o.Mode().HasLog() && o.g.cfg.Publishing != msg.PublishAlways
 	}
-	p := o.g.peers[peer]
-	return p == nil || p.features.Has(msg.FeaturePrivate)
+	return true
 }
 
 // expect makes records for the objects that a process names, and that may be private to another. Their refs have

@@ -129,15 +129,11 @@ func (a *actor) takeOrders() (orders []*msg.RouteOrder) {
 	if len(r.requests) == 0 || a.isBacklogged() {
 		return orders
 	}
-	p := o.g.peers[creation.At]
-	takesRoutes := p == nil || p.features.Has(msg.FeaturePrivate)
 	r.requests = slices.DeleteFunc(r.requests, func(m *routeRequest) bool {
 		caller := o.State.Proc(m.Route.Proc)
 		holdsBack := func(g concurrencyGroup) bool { return g.box.HoldsBack(m.Route.Proc) }
 		switch {
 		case caller == nil:
-		case !takesRoutes:
-			o.orderCaller(msg.RouteRefused, m.Route, m.Ticket)
 		case slices.ContainsFunc(a.groups, holdsBack):
 			return false
 		default:

@@ -29,9 +29,6 @@ func (t *task) holdUntilLogged(a *msg.Assigned) {
 	if t.call != nil || !o.isReplaceable() || !mustRunOnce(&t.class.state.Options) {
 		return
 	}
-	if p := o.g.peers[peer]; p != nil && !p.features.Has(msg.FeatureProceed) {
-		return // The followers do not elect early beside such a peer.
-	}
 	a.Unlogged = true
 	logged := award{o: o, peer: peer, Mark: msg.Mark{Task: a.Task, Award: a.Award}}
 	o.log.Later(func() { o.g.logged = append(o.g.logged, logged) })

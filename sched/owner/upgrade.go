@@ -1,31 +1,8 @@
 package owner
 
-import (
-	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-)
+import "github.com/raygo/raygo/sched/job"
 
 // sched/job/upgrade.go says how an actor moves to new code. This file has the owner's part.
-
-// refusesUpgrades says why no actor can be upgraded now, or returns nil. Any peer may come to follow the job's
-// log, and an older one could not read it.
-func (g *Owners) refusesUpgrades() *raygo.Failure {
-	for _, p := range g.order {
-		if p.offers && !p.features.Has(msg.FeatureUpgrades) {
-			return raygo.Fail(raygo.CodeRefused,
-				"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and peer %s does not", p.id)
-		}
-	}
-	return nil
-}
-
-// refuseUpgrade fails a request for an upgrade, by an entry that all releases know.
-func (o *Owner) refuseUpgrade(r *msg.Submit, why *raygo.Failure) {
-	answer := r.Task.Object(0)
-	o.Apply(&job.Put{Object: answer, Proc: r.Proc, Value: msg.Fail(why)})
-	o.Apply(&job.Want{Proc: r.Proc, Mode: raygo.WantValue, Objects: []raygo.ObjectID{answer}})
-}
 
 // resumeUpgrade asks the actor for its last checkpoint again, since a link or an owner may have lost the request.
 func (a *actor) resumeUpgrade() {

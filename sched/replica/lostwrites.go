@@ -23,11 +23,6 @@ func (p position) compare(q position) int {
 // MayLackEntries says that a restored log may lack its last entries.
 func (l *Log) MayLackEntries() { l.mayLackEntries = true }
 
-// Doubt is the former name of [Log.MayLackEntries].
-//
-// Deprecated: use MayLackEntries.
-func (l *Log) Doubt() { l.MayLackEntries() }
-
 // end returns the position of the log's last entry.
 func (l *Log) end() position {
 	term, err := l.store.Term(l.store.last())

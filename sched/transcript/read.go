@@ -85,6 +85,10 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 			return nil
 		}
 		name := p.token()
+		if isRetired(v.Type(), name) && p.take('=') {
+			p.token()
+			continue
+		}
 		i := fieldOf(v.Type(), name)
 		if i < 0 || !p.take('=') {
 			return fmt.Errorf("%s has no field %q", kindName(v.Type().Name()), name)
@@ -93,6 +97,11 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
+}
+
+// isRetired reports whether a field is one that only earlier recordings have. Its value is a single token.
+func isRetired(t reflect.Type, name string) bool {
+	return t == reflect.TypeFor[msg.PeerUp]() && name == "features" // up to version 6
 }
 
 func fieldOf(t reflect.Type, name string) int {

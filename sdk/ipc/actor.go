@@ -8,8 +8,7 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Actors use the frames of tasks. A process may do what follows only if Welcome.Actors is set: an older
-// peer would take a constructor for an ordinary function.
+// Actors use the frames of tasks.
 //
 // # Creating
 //

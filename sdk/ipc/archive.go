@@ -20,7 +20,6 @@ const ArchivesVariable = "RAYGO_ARCHIVES"
 
 // ArchiveMark is the comment of such a zip file, and so its last bytes. It keeps a task from getting another job's
 // bundle by its CID, which is no secret. In a PythonEnv, ArchiveMark and a CID stand in for the bytes of a zip file.
-// A peer of 0.4.0 cannot unpack that, and hands the task back.
 const ArchiveMark = "raygo-archive::"
 
 // QueryArchive adds an archive to the asker's job. Query.Archive has a part of it, and the answer to the last part is
@@ -34,8 +33,7 @@ type ArchivePart struct {
 	Offset int64  `cbor:"1,keyasint,omitempty"`
 	Data   []byte `cbor:"2,keyasint,omitempty"`
 	Last   bool   `cbor:"3,keyasint,omitempty"`
-	// Release, with Query.ID, lets peers remove that archive once no task or actor of the job names it. A peer before
-	// 0.7.0 takes it for a read.
+	// Release, with Query.ID, lets peers remove that archive once no task or actor of the job names it.
 	Release bool `cbor:"4,keyasint,omitempty"`
 }
 
@@ -63,12 +61,8 @@ type WorkingDir struct {
 	LeftBehind []LeftBehind `cbor:"3,keyasint,omitempty"`
 }
 
-// WorkingDirVariable has the path of a worker's copy of that directory. The driver sets it to WorkingDirWanted, by
-// which a worker knows that its peer is of 0.4.0, and has made none.
-const (
-	WorkingDirVariable = "RAYGO_WORKING_DIR"
-	WorkingDirWanted   = "wanted"
-)
+// WorkingDirVariable has the path of a worker's copy of that directory.
+const WorkingDirVariable = "RAYGO_WORKING_DIR"
 
 // ArchiveNamedBy returns the CID that stands in for the files of a PythonEnv, if one does.
 func ArchiveNamedBy(files []byte) (cid string, ok bool) {

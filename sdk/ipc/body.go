@@ -171,22 +171,18 @@ type Welcome struct {
 	Spans   bool    `cbor:"16,keyasint,omitempty"`
 	Sampled float64 `cbor:"17,keyasint,omitempty"`
 
-	// Actors says that the peer knows actors and placement groups. See actor.go and group.go.
-	Actors bool `cbor:"18,keyasint,omitempty"`
-	// LongLived says that the peer knows Forget and Continue. See longlived.go.
-	LongLived bool `cbor:"25,keyasint,omitempty"`
-
 	// Namespace is the job's namespace for names of actors. See [NamespaceVariable].
 	Namespace string `cbor:"19,keyasint,omitempty"`
 
-	// Checkpoints says that the peer keeps actors' checkpoints. See checkpoint.go.
-	Checkpoints bool `cbor:"35,keyasint,omitempty"`
-	// Digests says that the peer reads the digests of items. See digest.go.
-	Digests bool `cbor:"36,keyasint,omitempty"`
+	// A peer always sets these five. The SDKs in stored jobs, up to 0.7.0, check them before they use a feature.
+	Actors       bool `cbor:"18,keyasint,omitempty"`
+	LongLived    bool `cbor:"25,keyasint,omitempty"`
+	Checkpoints  bool `cbor:"35,keyasint,omitempty"`
+	Digests      bool `cbor:"36,keyasint,omitempty"`
+	PacesStreams bool `cbor:"71,keyasint,omitempty"`
+
 	// MemoNotes says that the peer reads a MemoNote.
 	MemoNotes bool `cbor:"37,keyasint,omitempty"`
-	// PacesStreams says that the peer knows BlockAhead. Others take it for BlockGet.
-	PacesStreams bool `cbor:"71,keyasint,omitempty"`
 	// MapsRefs repeats that field of the Hello that began the job.
 	MapsRefs bool `cbor:"45,keyasint,omitempty"`
 	// Pairs says whether the job's programs read Go's own encoding. See govalues.go.
@@ -322,10 +318,9 @@ type Query struct {
 	// Seconds is the length of a QueryProfile.
 	Seconds int `cbor:"70,keyasint,omitempty"`
 
-	// Keys is set for QueryKeys, Debug for QueryDebug, Part for QueryFiles, and Folders for QueryFolders.
+	// Keys is set for QueryKeys, Debug for QueryDebug, and Folders for QueryFolders.
 	Keys    *KeyRequest   `cbor:"40,keyasint,omitempty"`
 	Debug   *DebugRequest `cbor:"16,keyasint,omitempty"`
-	Part    *FilesPart    `cbor:"30,keyasint,omitempty"`
 	Folders *FolderAsk    `cbor:"31,keyasint,omitempty"`
 	// Archive is for QueryArchive.
 	Archive *ArchivePart `cbor:"32,keyasint,omitempty"`
@@ -462,13 +457,13 @@ const helloMagic = "raygo"
 func AppendHello(b []byte, h *Hello) []byte {
 	b, at := Begin(b, TypeHello)
 	b = append(b, helloMagic...)
-	b = binary.LittleEndian.AppendUint16(b, MinVersion)
+	b = binary.LittleEndian.AppendUint16(b, MaxVersion)
 	b = binary.LittleEndian.AppendUint16(b, MaxVersion)
 	return End(append(b, Marshal(h)...), at)
 }
 
 // ParseHello reads a Hello payload and chooses the version. A process with
-// which no version is shared gets an error that names both ranges.
+// which no version is shared gets an error that names both.
 func ParseHello(p []byte) (h Hello, version uint16, err error) {
 	if len(p) < len(helloMagic)+4 || string(p[:len(helloMagic)]) != helloMagic {
 		return h, 0, fmt.Errorf("parse hello: %w: this is not a raygo program", ErrFrame)
@@ -477,8 +472,7 @@ func ParseHello(p []byte) (h Hello, version uint16, err error) {
 	low, high := binary.LittleEndian.Uint16(p), binary.LittleEndian.Uint16(p[2:])
 	version = min(high, MaxVersion)
 	if version < low || version < MinVersion {
-		return h, 0, fmt.Errorf("the program speaks raygo protocol %d to %d, this peer %d to %d: "+
-			"rebuild the older of the two", low, high, MinVersion, MaxVersion)
+		return h, 0, OtherVersion(high, MaxVersion)
 	}
 	return h, version, Unmarshal(p[4:], &h)
 }

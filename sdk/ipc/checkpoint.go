@@ -1,7 +1,6 @@
 package ipc
 
-// An actor with ActorOptions.Checkpoint saves its state in its job. A process may ask for that only if
-// Welcome.Checkpoints is set.
+// An actor with ActorOptions.Checkpoint saves its state in its job.
 //
 // # Saving
 //

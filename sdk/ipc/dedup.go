@@ -27,8 +27,3 @@ type ProxyAttach struct {
 	// Begins asks the job to make the visitor. Without it, the job must have that already.
 	Begins bool `cbor:"4,keyasint,omitempty"`
 }
-
-// Visit is the former name of ProxyAttach.
-//
-// Deprecated: use ProxyAttach.
-type Visit = ProxyAttach

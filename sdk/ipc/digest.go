@@ -1,7 +1,7 @@
 package ipc
 
 // A generator that runs again must yield what it has yielded before, or its reader would get parts of two
-// sequences. If Welcome.Digests is set, a worker therefore ends each item's Yield with
+// sequences. A worker therefore ends each item's Yield with
 //
 //	digest uint64 · lenient uint8
 //
@@ -13,5 +13,5 @@ package ipc
 // it gets twice. If they differ it fails the task, or with lenient warns the driver.
 
 // ChangedItems in Options.RetryOn says that a retry may yield other items. The worker then sends no digests. Unlike
-// a new option, it stays with the class at older peers and in a job's log.
+// a new option, it stays with the class in a job's log.
 const ChangedItems = "raygo: changed items"

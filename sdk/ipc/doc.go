@@ -126,7 +126,7 @@
 //
 // A process sends Argument before the Put of a value that it passes to a call. It then
 // names that object only as an ArgRef of its Submit, and in one Release. The peer may
-// use an earlier object with equal bytes in its place. Peers before 0.5.0 skip the frame.
+// use an earlier object with equal bytes in its place.
 //
 // A detached job (the Welcome says so) goes on without the processes that made
 // its objects, and others ask for them by ID. So a process that gives an object's
@@ -156,7 +156,10 @@
 //
 // # Versions
 //
-//	1  first
+//	1  up to 0.7.0
+//	2  the same frames, but a process takes it for granted that its peer knows all of them
+//
+// A process speaks one version. version.go says from which processes a peer takes the earlier ones.
 //
 // This package is a part of the peer, and not for programs to import.
 package ipc

@@ -1,40 +1,12 @@
 package ipc
 
-import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-	"io"
-	"time"
-)
-
-// QueryFiles asks for the files that the submitted program of the job in Query.ID has written. The answer
-// is a JobFiles. It serves the commands of release 0.3.0: later ones use QueryFolders.
-const QueryFiles = "files"
+import "time"
 
 // Limits of a Manifest, and of the copy that a peer makes of a job's files while their writer stays.
 const (
 	MaxJobFiles     = 10_000
 	MaxJobFileBytes = 1 << 30
 )
-
-// FilesPart turns a QueryFiles into a request for contents: it asks the peer Holder for the
-// manifest's data from Offset on.
-type FilesPart struct {
-	Holder string `cbor:"1,keyasint,omitempty"`
-	Offset int64  `cbor:"2,keyasint,omitempty"`
-}
-
-// JobFiles answers QueryFiles.
-type JobFiles struct {
-	// Manifest is nil if none of the peers that answered has the job's files.
-	Manifest *Manifest `cbor:"1,keyasint,omitempty"`
-
-	// Holders are the peers that have the files.
-	Holders []string `cbor:"2,keyasint,omitempty"`
-	// Data is the only field in the answer to a FilesPart. It is empty at the end of the data.
-	Data []byte `cbor:"3,keyasint,omitempty"`
-}
 
 // Manifest lists what a submitted program has left. Its data is the contents of Output and Files, one
 // after the other.
@@ -75,46 +47,4 @@ func (m *Manifest) Size() int64 {
 		size += m.Files[i].Size
 	}
 	return size
-}
-
-// FilesReader reads the data of a Manifest, file by file.
-type FilesReader struct {
-	// Part returns some of the data from an offset on.
-	Part func(offset int64) ([]byte, error)
-
-	// offset is where the next byte is in the manifest's data. ahead has the bytes from there on
-	// that Part has returned already.
-	offset int64
-	ahead  []byte
-}
-
-// MoveTo sets the offset of the next file.
-func (r *FilesReader) MoveTo(offset int64) {
-	if offset != r.offset {
-		r.offset, r.ahead = offset, nil
-	}
-}
-
-// Copy writes the next file, and compares it with its hash.
-func (r *FilesReader) Copy(to io.Writer, f *JobFile) (err error) {
-	hash := sha256.New()
-	for end := r.offset + f.Size; r.offset < end; {
-		if len(r.ahead) == 0 {
-			if r.ahead, err = r.Part(r.offset); err != nil {
-				return err
-			}
-		}
-		n := min(int64(len(r.ahead)), end-r.offset)
-		if n == 0 {
-			return fmt.Errorf("the peer's copy of %q is gone or cut short", f.Name)
-		}
-		if _, err := io.MultiWriter(to, hash).Write(r.ahead[:n]); err != nil {
-			return err
-		}
-		r.offset, r.ahead = r.offset+n, r.ahead[n:]
-	}
-	if hex.EncodeToString(hash.Sum(nil)) != f.SHA256 {
-		return fmt.Errorf("the peer's copy of %q is damaged", f.Name)
-	}
-	return nil
 }

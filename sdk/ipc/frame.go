@@ -8,12 +8,6 @@ import (
 	raygo "github.com/raygo/raygo"
 )
 
-// Version numbers of the protocol this build speaks.
-const (
-	MinVersion = 1
-	MaxVersion = 1
-)
-
 // Limits of the protocol.
 const (
 	MaxFrame = 16 << 20 // bytes of one frame after its length

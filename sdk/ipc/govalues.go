@@ -47,8 +47,8 @@ func SplitPair(f Format, b []byte) (inCBOR, inGo []byte) {
 	return b[PairHead:][:size], b[PairHead+size:]
 }
 
-// PairsSetting is in the Hello.Env of a Go driver that reads pairs and FormatGo. Unlike a new field, it stays
-// with the job at older peers and in their logs.
+// PairsSetting is in the Hello.Env of a Go driver that reads pairs and FormatGo. A stored job of a release before
+// 0.5.0 lacks it.
 const PairsSetting = "RAYGO_GO_VALUES=1"
 
 // Pairs says whether a job's programs read pairs.
@@ -56,8 +56,7 @@ type Pairs uint8
 
 // The values of Pairs.
 const (
-	PairsUnknown Pairs = iota // the peer is older than 0.5.0, and cuts no pairs
-	PairsRead
+	PairsRead Pairs = iota + 1
 	PairsUnread
 )
 

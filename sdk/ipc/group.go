@@ -2,7 +2,7 @@ package ipc
 
 import raygo "github.com/raygo/raygo"
 
-// Placement groups use the frames of tasks, if Welcome.Actors is set. A task or an actor enters a group by
+// Placement groups use the frames of tasks. A task or an actor enters a group by
 // Options.Group. It fails with CodeGroupRemoved if the group is removed, or is none of its user's.
 //
 // All else is a Submit of a class with Options.Request. It has one inline argument, and its result 0 is

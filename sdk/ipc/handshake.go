@@ -165,7 +165,7 @@ func readWelcome(t Type, p []byte) (*Welcome, error) {
 		if err := Unmarshal(p, &f); err != nil {
 			return nil, err
 		}
-		return nil, &f
+		return nil, explainRefusal(&f)
 	default:
 		return nil, fmt.Errorf("%w: the answer to hello is a frame of type %d", ErrFrame, t)
 	}

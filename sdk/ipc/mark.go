@@ -94,7 +94,7 @@ type CancelRequest struct {
 	Recursive bool
 
 	// IfWaiting names a task to cancel only if it has not started. Task must then be an ID of the job that no task
-	// has. The outcome is CancelAlreadyDone if it is too late, and at a peer before 0.6.0.
+	// has. The outcome is CancelAlreadyDone if it is too late.
 	IfWaiting *raygo.TaskID
 }
 

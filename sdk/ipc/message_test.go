@@ -58,8 +58,8 @@ func samples() map[string][]byte {
 		"stream_taken": AppendStreamMark(nil, TypeStreamTaken, task, 5),
 		"stream_state": AppendStreamState(nil, &StreamState{Task: task, Produced: 5, Ended: true, Failure: failure}),
 		"limits":       AppendLimits(nil, Limits{Halt: true, Inline: 4096}),
-		"hello": AppendHello(nil,
-			&Hello{Role: RoleDriver, Program: "p", Functions: map[string]string{"main.f": "s"}}),
+		"hello": inVersion1(AppendHello(nil,
+			&Hello{Role: RoleDriver, Program: "p", Functions: map[string]string{"main.f": "s"}})),
 		"goodbye": AppendBody(nil, TypeGoodbye, &Goodbye{State: JobFailed, Reason: "no"}),
 		"context_over": AppendBody(nil, TypeContextOver,
 			&ContextOver{Calls: []uint32{1, 4}, Why: raygo.Fail(raygo.CodeCancelled, "no")}),
@@ -67,7 +67,12 @@ func samples() map[string][]byte {
 	}
 }
 
-// The bytes of version 1 never change: programs of other builds speak them.
+func inVersion1(hello []byte) []byte {
+	copy(hello[headerLen+len(helloMagic):], []byte{1, 0, 1, 0})
+	return hello
+}
+
+// The bytes of version 1 never change: the programs in stored jobs speak them.
 func TestGoldenBytes(t *testing.T) {
 	for name, b := range samples() {
 		path := filepath.Join("testdata", "v1", name+".hex")
@@ -120,7 +125,7 @@ func TestVersionsThatDoNotMeet(t *testing.T) {
 	b := AppendHello(nil, &Hello{Role: RoleDriver})[headerLen:]
 	b[5], b[6], b[7], b[8] = 0xff, 0x00, 0xff, 0x00 // speaks 255 to 255
 	_, _, err := ParseHello(b)
-	if err == nil || !strings.Contains(err.Error(), "255") || !strings.Contains(err.Error(), "this peer 1 to 1") {
+	if err == nil || !strings.Contains(err.Error(), "255") || !strings.Contains(err.Error(), "protocol 2)") {
 		t.Fatalf("the refusal does not name both versions: %v", err)
 	}
 }

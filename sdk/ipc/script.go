@@ -24,7 +24,7 @@ const ScriptName = "raygo.script"
 const CommandName = "exec"
 
 // JobSocketVariable gives every worker the path of its job's socket. A driver that a task has started joins the job
-// there, as one of a submitted program does. Peers before 0.4.0 set none.
+// there, as one of a submitted program does.
 const JobSocketVariable = "RAYGO_JOB_SOCKET"
 
 // What a script's worker and its peer tell each other.
@@ -32,7 +32,7 @@ const (
 	// ScriptVariable is ScriptExecs. The SDK of 0.2.0, whose program runs inside the worker, has another value.
 	ScriptVariable = "RAYGO_SCRIPT"
 	ScriptExecs    = "exec"
-	// ScriptSocketVariable has the path of the script's socket. A peer of 0.2.0 sets none.
+	// ScriptSocketVariable has the path of the script's socket.
 	ScriptSocketVariable = "RAYGO_SCRIPT_SOCKET"
 	// ScriptTaskVariable tells the program the ID of its task.
 	ScriptTaskVariable = "RAYGO_SCRIPT_TASK"
@@ -97,7 +97,7 @@ const (
 	SubmitVariable = "RAYGO_SUBMIT"
 	// SettingsVariable has the Script, as CBOR in hexadecimal.
 	SettingsVariable = "RAYGO_SUBMIT_SETTINGS"
-	// RestartsVariable has Script.Restarts, which is all that the SDK of 0.2.0 reads.
+	// RestartsVariable has Script.Restarts. Without it, a program up to 0.7.0 would end before it is told to rebuild.
 	RestartsVariable = "RAYGO_SUBMIT_RESTARTS"
 	// FolderVariable names the file that has the Folder of a Go program.
 	FolderVariable = "RAYGO_SUBMIT_FOLDER"
@@ -111,7 +111,6 @@ type Folder struct {
 	// Dirs are its directories, also the empty ones.
 	Dirs []string `cbor:"3,keyasint,omitempty"`
 	// Archive, if set, is the path of an archive on the submitter's machine, which takes the place of Files and Dirs.
-	// The program deletes it to show that it has dealt with it. One that was built with 0.4.0 does not.
 	Archive string `cbor:"4,keyasint,omitempty"`
 }
 

@@ -113,8 +113,8 @@ type NodeRow struct {
 	Hostname string             `cbor:"16,keyasint,omitempty" json:"hostname"`
 	PID      int                `cbor:"17,keyasint,omitempty" json:"pid"`
 
-	// IP is the address at which the other peers reach its machine. It is empty if the peer has only loopback, does not
-	// answer, or is older than 0.4.0: see Host.
+	// IP is the address at which the other peers reach its machine. It is empty if the peer has only loopback, or does
+	// not answer: see Host.
 	IP string `cbor:"75,keyasint,omitempty" json:"ip,omitempty"`
 
 	// Reach says whether others can dial the peer: public, private, unknown, local (loopback only)
@@ -154,7 +154,7 @@ type NodeRow struct {
 	Owns bool `cbor:"56,keyasint,omitempty" json:"-"`
 	// DrainEnds is when a peer that drains stops waiting for its tasks, in Unix milliseconds by its own clock.
 	DrainEnds int64 `cbor:"57,keyasint,omitempty" json:"drain_deadline_ms,omitempty"`
-	// DrainPhase is cordoned or evacuating while the State is DRAINING. Peers before 0.5.0 leave it empty.
+	// DrainPhase is cordoned or evacuating while the State is DRAINING.
 	DrainPhase string `cbor:"58,keyasint,omitempty" json:"drain_phase,omitempty"`
 }
 
@@ -225,7 +225,7 @@ type WorkerRow struct {
 	ActorID    string `cbor:"16,keyasint,omitempty" json:"actor_id,omitempty"`
 	ActorClass string `cbor:"17,keyasint,omitempty" json:"actor_class,omitempty"`
 	Hostname   string `cbor:"18,keyasint,omitempty" json:"hostname,omitempty"`
-	// Use is nil if the worker has no process, or its peer is older than 0.7.0.
+	// Use is nil if the worker has no process.
 	Use *WorkerUse `cbor:"19,keyasint,omitempty" json:"use,omitempty"`
 
 	// Only a dead worker has these. It has Crashed if its peer did not ask it to end. Exit is the exit

@@ -68,9 +68,11 @@ type Config struct {
 	ClusterKeyFile string
 	// Join is an invite to a cluster, or a join token. The membership is saved in DataDir.
 	Join string
-	// QUIC adds the QUIC transport. MDNS finds peers of the cluster on the local network. Relay and
-	// HolePunch are like the flags of raygo-peer; relays and hole punching work without them.
-	QUIC, Relay, HolePunch, MDNS bool
+	// QUIC adds the QUIC transport. MDNS finds peers of the cluster on the local network. HolePunch is
+	// like the flag of raygo-peer; holes are also punched without it.
+	QUIC, HolePunch, MDNS bool
+	// Relay has no effect, since peers use relays unless NoRelay is set.
+	Relay bool
 	// NoRelay keeps the peer from relaying for other members, and from using relays.
 	NoRelay bool
 	// Logger takes the peer's log. Default: discard.
@@ -81,7 +83,7 @@ type Config struct {
 func (c Config) node() node.Config {
 	n := node.Config{
 		Listen: c.Listen, Announce: c.Announce, Bootstrap: c.Bootstrap, ClusterKeyFile: c.ClusterKeyFile, Join: c.Join,
-		QUIC: c.QUIC, Relay: c.Relay, HolePunch: c.HolePunch, MDNS: c.MDNS, NoRelay: c.NoRelay,
+		QUIC: c.QUIC, HolePunch: c.HolePunch, MDNS: c.MDNS, NoRelay: c.NoRelay,
 		DataDir: c.DataDir, Socket: c.Socket, Private: c.DataDir == "",
 		CPUs: c.NumCPUs, GPUs: c.NumGPUs, Memory: c.Memory, Resources: c.Resources, Labels: c.Labels,
 		ObjectStoreMemory: c.ObjectStoreMemory, SpillDir: c.SpillDir, HTTP: c.HTTP,

@@ -220,8 +220,7 @@ func (p *Peer) advert() *msg.PeerUp {
 	}
 	maps.Copy(totals, r.Custom)
 	return &msg.PeerUp{
-		Features: msg.AllFeatures,
-		Peer:     p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
+		Peer: p.Name, Tag: p.tag(), Totals: totals, Labels: p.m.Labels, Draining: p.draining,
 		Incarnation: uint64(p.inc),
 	}
 }

@@ -91,7 +91,7 @@ func newLiar(t *testing.T, a *member.Authority, role member.Role, peers ...*peer
 		Host: l.host, Handler: l,
 		Hello: link.Hello{
 			Versions: l.advert.Wire, Cluster: l.stand.ClusterID(), Incarnation: 7, Advert: l.advert.Bytes(),
-			Addrs: l.advert.Addrs, Features: uint64(msg.RequiredOfPeers),
+			Addrs: l.advert.Addrs,
 		},
 	})
 	check()

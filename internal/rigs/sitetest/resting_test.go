@@ -214,34 +214,6 @@ func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
 	})
 }
 
-// These are the flags that relays needed before 0.7.0.
-func TestRestingLinksWakeThroughARelay(t *testing.T) {
-	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
-		cfg := s.large()
-		cfg.Relay, cfg.Reach = true, "public"
-		s.start("p0", cfg)
-		for i := range 6 {
-			cfg := s.large()
-			cfg.Relay, cfg.Reach = true, "private"
-			s.Hide(fmt.Sprint("router", i), fmt.Sprint("hidden", i))
-			s.start(fmt.Sprint("hidden", i), cfg)
-		}
-		s.whole()
-		s.Eventually("some links rest", 4*time.Minute, func() bool {
-			time.Sleep(5 * time.Second)
-			return s.connections() <= 6+7 // to the relay, and the ring
-		})
-		ctx, _ := s.mustSession("hidden0")
-		for _, name := range s.names() {
-			there := whereAfter.Options(raygo.Strategy(raygo.NodeAffinity(s.id(name), false)), raygo.MaxRetries(0))
-			got, err := raygo.Get(ctx, there.Remote(ctx, 0))
-			if err != nil || got != s.id(name) {
-				t.Errorf("a task for %s ran at %q: %v", name, got, err)
-			}
-		}
-	})
-}
-
 func TestALongJobKeepsOnlyTheLinksThatItUses(t *testing.T) {
 	runLarge(t, func(s *site) {
 		ctx, _ := s.mustSession("p0")
@@ -270,17 +242,6 @@ func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
 		s.SetLink("p1", neighbour, hosts.Link{Latency: time.Hour})
 		time.Sleep(time.Minute)
 		s.warns("p1", "peers disagree", s.id(neighbour), "[p1]")
-	})
-}
-
-func TestLookingForAJobsFilesWakesNoLink(t *testing.T) {
-	runLarge(t, func(s *site) {
-		dials := s.Dials()
-		var files ipc.JobFiles
-		s.ask("p1", ipc.Query{Op: ipc.QueryFiles, ID: "0123456789abcdef"}, &files)
-		if files.Manifest != nil || s.Dials() > dials {
-			t.Errorf("%d dials have found %+v", s.Dials()-dials, files)
-		}
 	})
 }
 

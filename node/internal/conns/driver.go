@@ -53,7 +53,7 @@ func (p *Proc) tellUnshown() {
 
 // Dismiss tells the process that its job is over at this peer.
 func (p *Proc) Dismiss(why *raygo.Failure) {
-	p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, p.forProgram(why)) })
+	p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
 }
 
 // ForgetObjects drops the process's pins and drafts, which go with the arena of its job.

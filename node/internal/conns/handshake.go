@@ -74,7 +74,7 @@ func (p *Proc) serveDriver() {
 		if !errors.Is(err, io.EOF) {
 			t.Logger.Info("refused a program", "pid", p.pid, "err", err)
 		}
-		p.hangUp(p.forProgram(asFailure(err)))
+		p.hangUp(asFailure(err))
 		return
 	}
 	p.Serve()
@@ -135,6 +135,9 @@ func (p *Proc) admit(program *os.File) error {
 		return raygo.Fail(raygo.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
 	}
 	p.pid = pid
+	if p.version != ipc.MaxVersion && p.hello.Attach == "" { // An earlier release may only go on with its stored jobs.
+		return ipc.OtherVersion(p.version, ipc.MaxVersion)
+	}
 	switch p.hello.Role {
 	case ipc.RoleCommand:
 		t.Loop.Turn(func() { err = p.enter(nil) })
@@ -258,13 +261,4 @@ func (p *Proc) welcome() error {
 		p.forget()
 	}
 	return err
-}
-
-// forProgram replaces CodeNotKnownYet by CodePeerDied for an SDK that does not know that code. Such an SDK tries again
-// when it has lost its peer, which has the same effect.
-func (p *Proc) forProgram(f *raygo.Failure) *raygo.Failure {
-	if f.Code == raygo.CodeNotKnownYet && !p.hello.Waits {
-		return raygo.Fail(raygo.CodePeerDied, "%s", f.Message)
-	}
-	return f
 }

@@ -13,8 +13,8 @@
 //	results.go     its results and items on their way back
 //	copier.go      the objects behind the refs in both
 //	value.go       the bytes of one value
-//	older.go       changing the IDs in them, for programs of 0.2.0
-//	pairs.go       cutting off what programs before 0.5.0 cannot read
+//	older.go       changing the IDs in them, for stored jobs of 0.2.0
+//	pairs.go       cutting off what stored jobs before 0.5.0 cannot read
 //	kill.go        killing an actor of another job, and removing its placement group
 //	upgrade.go     moving an actor to the code of another job's program
 //	session.go     a connection to one job

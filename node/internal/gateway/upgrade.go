@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"strings"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -81,17 +80,11 @@ func (u *Upgrade) request(ctx context.Context, host *session) error {
 	if u.IsAbandoned() { // Its user may have asked for later code since, which this request would replace.
 		return finalError{errAbandoned}
 	}
-	answer, err := host.ask(ctx, class, u.Code.Args)
-	if err == nil && len(answer) > 0 { // An older owner has taken the job over, and has found the actor's name.
-		return finalError{errOlderOwner}
-	}
+	_, err = host.ask(ctx, class, u.Code.Args)
 	return err
 }
 
 var errAbandoned = raygo.Fail(raygo.CodeCancelled, "the program that has asked for the upgrade is gone")
-
-var errOlderOwner = raygo.Fail(raygo.CodeRefused,
-	"an actor can be upgraded only if all peers run raygo 0.6.0 or later, and the owner of its job does not")
 
 // classAfter returns the class that has the new code, and the options of the old one.
 func (u *Upgrade) classAfter(old *ipc.Class) (*ipc.Class, error) {
@@ -118,9 +111,6 @@ func (u *Upgrade) classAfter(old *ipc.Class) (*ipc.Class, error) {
 func (s *session) classOf(ctx context.Context, actor raygo.TaskID) (*ipc.Class, error) {
 	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
 	encoded, err := s.ask(ctx, requestClass(raygo.Request{Op: raygo.OpActorClass}), ipc.AppendArgs(nil, nil, handle))
-	if f, _ := errors.AsType[*raygo.Failure](err); f != nil && strings.Contains(f.Message, "does not know request") {
-		return nil, finalError{errOlderOwner}
-	}
 	if err != nil {
 		return nil, err
 	}

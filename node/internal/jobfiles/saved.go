@@ -16,7 +16,7 @@ const (
 	maxCompared = 5000
 )
 
-// findSaved notes which closed folders are whole at a peer that stays. A peer before 0.7.0 does not tell.
+// findSaved notes which closed folders are whole at a peer that stays.
 func (s *Store) findSaved(ctx context.Context) {
 	closed := slices.DeleteFunc(s.unsaved(), func(f jobdir.Folder) bool { return f.InUse() })
 	if len(closed) <= fewFolders {

@@ -10,7 +10,6 @@
 //	pull.go      copying an offered folder
 //	keep.go      copying a folder out of a temporary directory
 //	extra.go     the room for copies, and giving them up
-//	packs.go     answers to the commands of release 0.3.0
 package jobfiles
 
 import (
@@ -81,8 +80,6 @@ type Store struct {
 	expired   prometheus.Counter
 	// leaving says that BeginLeaving was called.
 	leaving atomic.Bool
-	// lastPack is the latest folder that was packed for a command of release 0.3.0.
-	lastPack atomic.Pointer[packed]
 
 	// opening is held while a folder is made for a job, so that the job gets only one.
 	opening sync.Mutex

@@ -33,8 +33,6 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 		found, err = s.list(ctx, raygo.JobID{}, q)
 	case !q.ID.IsZero():
 		found, _, err = s.groupWithID(ctx, raygo.JobID{}, q, "")
-	default:
-		// After the directory has answered, a client of 0.3.0 asks what peers without one know. There are none.
 	}
 	return &wire.NameAnswer{Actors: found}, err
 }

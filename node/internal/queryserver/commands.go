@@ -29,8 +29,6 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership,
 		ipc.QueryDial:
 		return s.govern(ctx, a, q)
-	case ipc.QueryFiles:
-		return s.Files.AnswerOlderCommand(ctx, a.Caller, q)
 	case ipc.QueryFolders:
 		return s.Files.Answer(ctx, a.Caller, q.Folders)
 	case ipc.QueryCache, ipc.QueryClearCache:

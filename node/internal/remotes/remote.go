@@ -73,7 +73,7 @@ func (r *Remote) sendNow(m msg.Message) {
 
 // encode passes the frames of a message to queue, and deals with what cannot be sent. The loop is held.
 func (r *Remote) encode(m msg.Message, queue func(frame []byte) error) {
-	err := wire.EncodeFor(r.offer.Features, m, queue)
+	err := wire.Encode(m, queue)
 	switch large, ok := errors.AsType[*wire.TooLargeError](err); {
 	case ok:
 		for _, part := range large.Unsent {

@@ -161,13 +161,6 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		}
 		a, err := h.Detached.AnswerSafe(ctx, peer, &ask)
 		return wire.Encoded(a), err
-	case wire.OpFiles:
-		var ask wire.FilesAsk
-		if err := wire.Decoded(q.Body, &ask); err != nil {
-			return nil, err
-		}
-		a, err := h.Files.AnswerOlderClient(ctx, peer, &ask)
-		return wire.Encoded(a), err
 	case wire.OpFolders:
 		var ask ipc.FolderAsk
 		if err := ipc.Unmarshal(q.Body, &ask); err != nil {

@@ -184,7 +184,7 @@ func (w *world) link(a, b *machine) {
 func (m *machine) describe(o *machine) {
 	m.do(&msg.PeerUp{
 		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
-		Draining: o.d.drains(o.id), Features: msg.AllFeatures, Resting: m.w.wires[[2]*machine{m, o}].rests,
+		Draining: o.d.drains(o.id), Resting: m.w.wires[[2]*machine{m, o}].rests,
 	})
 }
 

@@ -104,9 +104,6 @@ type lane struct {
 
 // Box has the unfinished calls of one concurrency group. It is not safe for concurrent use.
 type Box struct {
-	// Pipelines says that the actor's executor keeps the order of a pipeline. Otherwise medium
-	// arguments are treated as large ones.
-	Pipelines bool
 	pipelines map[raygo.ProcID]*pipeline
 
 	// limit is how many calls the actor runs at once. ordered says that each caller's calls must
@@ -329,7 +326,7 @@ func (b *Box) nextOfQueue() *Call {
 // actor's store. One more than can run is let go, so that its arguments travel meanwhile.
 func (b *Box) tooManyReaders(c *Call) bool { return b.readsLarge(c) && b.readers > b.limit }
 
-func (b *Box) readsLarge(c *Call) bool { return c.reads && (!c.Medium || !b.Pipelines) }
+func (b *Box) readsLarge(c *Call) bool { return c.reads && !c.Medium }
 
 // unlist counts a call as taken out of the queue or its lane.
 func (b *Box) unlist(c *Call) {

@@ -175,7 +175,6 @@ func (r *rig) advance(c *Call, rng *rand.Rand, faults bool) {
 
 func TestAPipelineBeginsAnewOnlyWhenAllItsCallsAreBack(t *testing.T) {
 	r := &rig{Box: New(1, true), t: t}
-	r.Pipelines = true
 	first, second, third := r.ready(1, true, 0), r.ready(1, false, 0), r.ready(1, true, 0)
 	first.Medium, third.Medium = true, true
 	r.leaves(first, second, third)

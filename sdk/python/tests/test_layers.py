@@ -25,7 +25,7 @@ LAYERS = [
     {""},  # all that is not named, such as raygo itself and raygo.util
     {"_libraries"},
     {"__main__", "_api", "_boot", "_submit", "scripts"},  # where processes begin
-    {"_as_ray", "_env._alias"},
+    {"_as_ray"},
 ]
 
 MODULES = {

@@ -56,7 +56,7 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 	defer printCallPaths(w, job.Calls)
 	b := job.Breakdown
 	if b == nil || b.Seconds <= 0 {
-		say("Its time was not measured: it was too short, its peer was lost, or that peer is older than 0.5.0.")
+		say("Its time was not measured: it was too short, its peer was lost, or it ran before release 0.5.0.")
 		return
 	}
 	if r := b.Running; r != nil {

@@ -133,14 +133,12 @@ func (sub *submission) submit(ctx context.Context, at *cli.Place) (id string, er
 				return "", err
 			}
 		}
-		sub.warnOfUnsentArchive(dir)
 		sub.warn(ctx, peer, string(written))
 		return string(written), nil
 	case ran != nil:
 		return "", fmt.Errorf("%s was not submitted: %w", sub.args[0], ran)
 	}
-	return "", fmt.Errorf("%s was not submitted: it ended without calling raygo.Main or raygo.Init, "+
-		"or it uses an older release of the SDK", sub.args[0])
+	return "", fmt.Errorf("%s was not submitted: it ended without calling raygo.Main or raygo.Init", sub.args[0])
 }
 
 // command makes the process that submits the program to a peer. It may build into dir.

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Up to these bounds a folder is the argument of the program's task, which is all that peers and programs of 0.4.0
-// understand. A larger one is an archive.
+// Up to these bounds a folder is the argument of the program's task, so the job's log has it at once. A larger one is
+// an archive, which the submission must wait for other peers to fetch.
 const (
 	maxInlineBytes = 64 << 20
 	maxInlineFiles = 10_000
@@ -87,14 +87,6 @@ func (sub *submission) fillFolder(folder *ipc.Folder, listing *bundle.Listing, t
 		folder.Files = append(folder.Files, ipc.File{Name: f.Name, Executable: f.Executable, Content: content})
 	}
 	return nil
-}
-
-// warnOfUnsentArchive tells the user if the program has not uploaded its folder.
-func (sub *submission) warnOfUnsentArchive(temp string) {
-	if _, err := os.Stat(filepath.Join(temp, archiveName)); err == nil {
-		fmt.Fprintf(sub.notes, "raygo: the current directory is not sent with the program: over %d MiB or %d files "+
-			"need raygo 0.5.0, in the program's go.mod and at its peer\n", maxInlineBytes>>20, maxInlineFiles)
-	}
 }
 
 // folderVariable writes a folder into dir, and returns the variable that names it to the program.

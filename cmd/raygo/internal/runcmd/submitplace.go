@@ -46,20 +46,9 @@ func hasPython(n *ipc.NodeRow, version string) bool {
 	})
 }
 
-// warn tells the user if the job that was just submitted still depends on this machine, fits no
-// peer, or may ignore some flags. The job has begun by then, so a failed query is not reported as
-// an error.
+// warn tells the user if the job that was just submitted still depends on this machine, or fits no
+// peer. The job has begun by then, so a failed query is not reported as an error.
 func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
-	jobs, _ := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id}})
-	if len(jobs.Rows) > 0 && len(jobs.Rows[0].Command) == 0 {
-		fmt.Fprintln(sub.notes, "raygo: warning: the job's peer or the program's SDK is of an older release, so flags "+
-			"for resources, names and the stop timeout may have no effect, and its files may not be kept")
-	}
-	if s := &sub.script; len(jobs.Rows) > 0 &&
-		(jobs.Rows[0].TimeLimit != s.TimeLimit || jobs.Rows[0].Priority != s.Priority) {
-		fmt.Fprintln(sub.notes, "raygo: warning: the job's peer or the program's SDK is older than 0.5.0, so "+
-			"--time-limit and --priority may have no effect")
-	}
 	nodes, err := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
 	here, elsewhere := false, false
 	for i := range nodes.Rows {

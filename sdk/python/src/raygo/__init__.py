@@ -41,7 +41,7 @@ from raygo.actor import get_actor, kill, method, upgrade
 from raygo.remote_function import remote
 from raygo.runtime_context import SCRIPT_MODE, WORKER_MODE, get_gpu_ids, get_runtime_context, is_initialized
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 __commit__ = ""
 __all__ = [
     "ActorClassID",

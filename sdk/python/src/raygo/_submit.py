@@ -88,8 +88,7 @@ def _take(name: str, session: _driver.Driver) -> None:
 def main() -> None:
     """Submit what the command line names."""
     runtime_env, *argv = sys.argv[1:]
-    settings = os.environ.get("RAYGO_SUBMIT_SETTINGS")  # an older raygo submit says only the restarts
-    script = _cbor.loads(bytes.fromhex(settings)) if settings else {_RESTARTS: int(os.environ["RAYGO_SUBMIT_RESTARTS"])}
+    script = _cbor.loads(bytes.fromhex(os.environ["RAYGO_SUBMIT_SETTINGS"]))
     try:
         env = json.loads(runtime_env)
         if _jobs.MORE_FIELDS in env:

@@ -21,8 +21,6 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 import raygo
-from raygo._api import _older_uploads
-from raygo._api._older_uploads import STALLED
 from raygo._driver import _driver
 from raygo._env import _archives, _bundle, _task_files, _urls
 from raygo._objects import _session
@@ -38,7 +36,8 @@ _MAX_KEPT_BYTES = 8 << 30
 _OFFERED = 10 * 60
 _KEPT = 30 * 60
 _PEERS_PATIENCE = 30  # seconds without progress after which a peer answers with an error, and goes on trying
-_ARCHIVE = "archive:"  # and a CID are the content of an upload. Any other content lists objects.
+_STALLED = 5 * 60  # seconds without progress after which a transfer fails
+_ARCHIVE = "archive:"  # and a CID are the content of an upload
 _NAMESPACE = "raygo.uploads"
 
 
@@ -121,11 +120,9 @@ class Uploads:
             content = keys.get(newest.key) if newest and newest.age < _KEPT else ""
         if not (newest and content):
             raise ValueError(f"{url} was not uploaded in the last {_KEPT // 60} minutes: send it again")
-        if content.startswith(_ARCHIVE):
-            name += "" if name.endswith((".zip", ".whl")) else ".zip"  # which it has become
-            if not _older_uploads.are_needed(self._jobs.address):
-                scratch /= _bundle.AT_PEERS + content.removeprefix(_ARCHIVE)
-                scratch.mkdir(exist_ok=True)
+        name += "" if name.endswith((".zip", ".whl")) else ".zip"  # which it has become
+        scratch /= _bundle.AT_PEERS + content.removeprefix(_ARCHIVE)
+        scratch.mkdir(exist_ok=True)
         file = scratch / (prefix + name.removeprefix(prefix))
         self._transfer(file, newest.job, content)
         return str(file)
@@ -134,7 +131,7 @@ class Uploads:
         command = [sys.executable, "-m", __name__, self._jobs.address, str(file), *source]
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True)
         if done.returncode == -signal.SIGALRM:
-            raise Unavailable(f"the transfer of {file.name} has made no progress for {STALLED} s: see `raygo status`")
+            raise Unavailable(f"the transfer of {file.name} has made no progress for {_STALLED} s: see `raygo status`")
         if done.returncode:
             raise Unavailable(f"the peers cannot keep or find {file.name}: {done.stderr.decode(errors='replace')}")
         return done.stdout.decode()
@@ -158,31 +155,24 @@ def _store(address: str, file: str) -> None:
     _driver.UNUSED_FOR = _KEPT * 10**9
     raygo.init(address, detached=True, _skip_env_hook=True)
     print(raygo.get_runtime_context().get_job_id())
-    if _older_uploads.are_needed(address):
-        with open(file, "rb") as source:
-            print(*_older_uploads.store(source))
-        return
     with tempfile.TemporaryFile(dir=Path(file).parent) as archive:
         with _bundle.Package(archive) as package, _archives.read(Path(file)) as entries:
             package.comment = _task_files.MARK
             package.add_entries("work", entries)
         archive.seek(0)
-        signal.alarm(STALLED)
+        signal.alarm(_STALLED)
         print(_ARCHIVE + _task_files.send(archive, _session.current()))
 
 
 def _load(address: str, file: str, job: str, content: str) -> None:
     raygo.init(address, attach=job, _skip_env_hook=True)
     with open(file, "wb") as target:
-        if content.startswith(_ARCHIVE):
-            _download(content.removeprefix(_ARCHIVE), target)
-        else:
-            _older_uploads.load(address, content.split(), target)
+        _download(content.removeprefix(_ARCHIVE), target)
 
 
 def _download(archive: str, target: IO[bytes]) -> None:
     signal.alarm(0)  # the peer watches the progress
-    for _ in range(STALLED // _PEERS_PATIENCE - 1):
+    for _ in range(_STALLED // _PEERS_PATIENCE - 1):
         with contextlib.suppress(RayError):
             return _task_files.download(archive, target)
     _task_files.download(archive, target)
@@ -192,7 +182,7 @@ def main() -> None:
     """Store a file and print its job and content, or load that into it."""
     arguments = sys.argv[1:]
     sys.argv = [_lookup.OF_SERVER]
-    signal.alarm(STALLED)
+    signal.alarm(_STALLED)
     try:
         if len(arguments) == 2:
             _store(*arguments)

@@ -20,7 +20,7 @@ class _Beside:
 
 sys.meta_path.append(_Beside())
 raygo = importlib.import_module("raygo")
-importlib.import_module("raygo._env._alias").install()  # the name that all releases have
+importlib.import_module("raygo._libraries._importer").install()
 if getattr(sys.modules[__name__].__spec__, "loader_state", None):
     # A LazyLoader has handed this module out already, and allows no other in its place.
     __path__ = raygo.__path__

@@ -221,17 +221,13 @@ def encode(
         encoded[_wire.ACTOR][_wire.HOLDS_DRAIN] = True
     if given.get("checkpoint"):
         overlap = concurrency > 1 or bool(given.get("concurrency_groups"))
-        encoded[_wire.ACTOR] |= _encode_checkpoint(session, given["checkpoint"], interface.name, overlap)
+        encoded[_wire.ACTOR] |= _encode_checkpoint(given["checkpoint"], interface.name, overlap)
     elif given.get("max_restarts") and given.get("max_task_retries") and "name" not in given:
         encoded[_wire.ACTOR][_wire.REVIVES] = True  # as in Ray; the pools of Data rely on it
     return encoded
 
 
-def _encode_checkpoint(session: Session, every: bool | float, name: str, calls_overlap: bool) -> dict[int, Any]:
-    if not session.has_checkpoints:
-        raise RuntimeError(
-            f"peer {session.peer}, or the owner of its job, runs a release without checkpoints: upgrade it"
-        )
+def _encode_checkpoint(every: bool | float, name: str, calls_overlap: bool) -> dict[int, Any]:
     if every is True and calls_overlap:
         raise ValueError(
             f"checkpoint=True cannot save {name} after one call while others are changing it. Run one call at a time, "

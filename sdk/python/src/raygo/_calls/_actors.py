@@ -140,7 +140,6 @@ class Method:
         session.block(lambda: actor.id not in session.full, why=_wire.IN_CALL)
 
     def _define(self, session: Session) -> tuple[object, bytes, bytes, ObjectRef[Any] | None]:
-        _check_peer(session)
         retry = self.options.get("retry_exceptions")
         code = self._source.code(
             session, tuple(retry) if isinstance(retry, (list, tuple)) else (), self.returns == "dynamic"
@@ -190,22 +189,11 @@ def method(meta: bytes, name: str) -> Method:
     return Method(interface, name, Source(_interface.Named(interface.name, name)), options)
 
 
-def _check_peer(session: Session) -> None:
-    if not session.has_actors:
-        raise RaySystemError("the raygo-peer of this machine runs a release without actor support: upgrade it")
-
-
-def _current() -> Session:
-    session = _session.current()
-    _check_peer(session)
-    return session
-
-
 def create(
     source: Source, interface: Interface, options: Mapping[str, Any], args: tuple[Any, ...], kwargs: dict[str, Any]
 ) -> Actor:
     """Start an actor of the class in `source`. This waits only if the actor has a name, to learn whether it is free."""
-    session, name = _current(), options.get("name")
+    session, name = _session.current(), options.get("name")
     if name:
         session.tidy()  # the last handle of an actor with that name may have just gone
         interface = interface._replace(code=source.class_code)
@@ -283,7 +271,7 @@ def _request(session: Session, request: dict[int, Any], returns: int, nested: li
 
 def find(name: str, namespace: str | None, keep: bool = False) -> Actor | None:
     """Return the living actor of this name, if there is one. With `keep`, the result keeps it alive."""
-    session = _current()
+    session = _session.current()
     session.tidy()
     request = {_OP: _FIND, _NAME: name, _NAMESPACE: _actor_options.namespace_of(session, namespace)}
     answer = _request(session, request, 1, [])
@@ -299,7 +287,7 @@ def kill(actor: Actor, may_restart: bool) -> None:
     """Kill an actor's process. Finalizers call this, so it waits for the answer only where that is safe."""
     if _session.active() is None and actor.ref:
         return  # the job has ended
-    session = _current()
+    session = _session.current()
     if may_restart and session.may_wait():
         session.tidy()  # a restart spares the unsaved actors whose handles this process still holds
     answer = _request(session, {_OP: _RESTART if may_restart else _KILL}, 1, [actor.handle])
@@ -309,7 +297,7 @@ def kill(actor: Actor, may_restart: bool) -> None:
 
 def names() -> list[tuple[str, str]]:
     """Return the namespace and the name of each living actor that has one."""
-    session = _current()
+    session = _session.current()
     (answer,) = _store.get(session, [_request(session, {_OP: _NAMED}, 1, [])], None)
     texts, at = [], 0
     while at < len(answer):

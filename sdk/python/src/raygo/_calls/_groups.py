@@ -13,7 +13,7 @@ from raygo._objects._refs import ObjectRef
 from raygo._objects._session import Session
 from raygo._protocol import _wire
 from raygo._protocol._ids import PlacementGroupID
-from raygo.exceptions import RaySystemError, TaskPlacementGroupRemoved
+from raygo.exceptions import TaskPlacementGroupRemoved
 
 CREATE, AWAIT, REMOVE, FIND = range(16, 20)
 OP, NAME, NAMESPACE, OPTIONS = 1, 2, 3, 16  # fields of raygo.Request
@@ -80,8 +80,6 @@ class PlacementGroup:
 def ask(request: dict[int, Any], argument: bytes) -> ObjectRef[Any]:
     """Send a request about a placement group to the job's owner, and return the ref of its answer."""
     session = _session.current()
-    if not session.has_actors:
-        raise RaySystemError("the raygo-peer of this machine runs a release without placement groups: upgrade it")
     session.may_stall = True
     options = {_wire.NUM_RETURNS: 1, _wire.NO_EVENTS: True, _REQUEST: request}
     if request[OP] == CREATE:  # variables such as CUDA_VISIBLE_DEVICES choose the bundles' devices

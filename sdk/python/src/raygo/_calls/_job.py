@@ -64,7 +64,7 @@ def leave(session: Session) -> None:
 
 
 def ask_of_files(session: Session, op: str, timeout: float) -> tuple[str, bool]:
-    """Return Text and More of a FolderAnswer about the job. A peer that is gone, or of release 0.3.0, has none."""
+    """Return Text and More of a FolderAnswer about the job. A peer that is gone has none."""
     try:
         answer = session.query("folders", timeout=timeout, fields={_FOLDERS: {_OP: op, _JOB: session.job}})
     except (RayError, OSError):

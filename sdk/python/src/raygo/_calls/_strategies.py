@@ -174,6 +174,4 @@ def _terms(selector: Mapping[str, object]) -> list[str]:
             raise ValueError(f"label {key!r}: {condition!r} is none of 'a', '!a', 'in(a,b)' and '!in(a,b)'")
         negation, several, one = match.groups()
         terms.append(f"{key} {negation}in ({several})" if several else f"{key}{negation}={one}")
-        if key == NODE_ID and negation:  # a peer too old to know this label must not take itself for another
-            terms.append(f"{NODE_ID}=*")
     return terms

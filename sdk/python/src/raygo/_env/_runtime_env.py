@@ -111,9 +111,6 @@ def enter(start: Mapping[str, Any]) -> None:
     if inherited is setup:
         return
     inherited = setup
-    if "layers" not in start:  # a peer of 0.3.0 does not set what a submitted program has changed
-        changed = setup.get("environ", {})
-        os.environ.update({name: value for name, value in changed.items() if name not in setup.get("env_vars", ())})
     if os.environ.get(_ray_name.VARIABLE):
         _ray_name.hand_down()
     if _in_place.FOLDER in setup.get("env_vars", ()) and "work" not in setup:

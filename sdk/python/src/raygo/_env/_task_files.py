@@ -82,9 +82,7 @@ def _send_parts(file: IO[bytes], size: int, session: _session.Session) -> str:
         try:
             name = session.query("archive", fields={_QUERY_FIELD: part})
         except RayError as error:
-            raise ValueError(
-                f"the peer did not take the {size:,} bytes of files for tasks (one before 0.5.0 cannot): {error}"
-            ) from error
+            raise ValueError(f"the peer did not take the {size:,} bytes of files for tasks: {error}") from error
     return name
 
 

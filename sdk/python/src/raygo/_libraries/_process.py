@@ -64,8 +64,6 @@ def _job_dir(job: str) -> str:
     session = _session.current()
     if _given.JOB_DIR in os.environ:  # this is a worker, or a worker has started it
         return os.environ[_given.JOB_DIR]
-    if session.is_worker:  # of a peer of release 0.3.0
-        return tempfile.gettempdir()
     with contextlib.suppress(OSError):  # the peer may be another user's, or in another container
         folder = _job.ask_of_files(session, "open", _OPEN_WAIT)[0]
         if os.stat(folder).st_uid == os.geteuid():

@@ -168,16 +168,7 @@ class Session(Connection, abc.ABC):
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
-        # These three say what the peer supports, not what the job has made.
-        self.has_checkpoints: bool = welcome.get(35, False)
-        self.has_actors: bool = welcome.get(18, False)
-        self.reads_digests: bool = welcome.get(36, False)
-        self.paces_streams: bool = welcome.get(71, False)
-        self.reads_memo_notes: bool = welcome.get(37, False)
-        long_lived = welcome.get(25, False)
-        # Whether the peer may be told which tasks a long wait is for. An older peer would take that for progress.
-        self.notes_waits: bool = long_lived
-        resends = long_lived and self.detached and not self.is_worker
+        resends = self.detached and not self.is_worker
         # What was sent and may have to be sent again. Only the driver of a detached job has a journal.
         self.journal = _journal.Journal(self, self.job_id, self._process_id) if resends else None
 
@@ -207,7 +198,7 @@ class Session(Connection, abc.ABC):
         self.entries: dict[bytes, Entry] = {}
         # The generators that it consumes, by task ID.
         self.streams: dict[bytes, Stream] = {}
-        self.classes = Classes(self, forgets=long_lived)
+        self.classes = Classes(self)
         self.carried: frozenset[bytes] = frozenset()  # the objects that an earlier session held
         # The pending requests for room in the store, by object ID. The peer's answer is appended to the list.
         self.rooms: dict[bytes, list[Value]] = {}

@@ -32,10 +32,9 @@ class Number(bytes):
 class Classes:
     """Numbers the classes (a function with its options) of one connection. Equal classes get the same number."""
 
-    def __init__(self, connection: Connection, forgets: bool) -> None:
+    def __init__(self, connection: Connection) -> None:
         self._connection = connection
         # Whether the peer can forget a class. If it cannot, every class stays in `_recent`.
-        self._forgets = forgets
         # The classes by key, least recently used first. Being listed here keeps a class defined.
         self._recent: OrderedDict[bytes, Number] = OrderedDict()
         self._numbers = itertools.count(1)
@@ -53,7 +52,7 @@ class Classes:
             if key in self._recent:
                 self._recent.move_to_end(key)
                 return self._recent[key]
-            if self._forgets and len(self._recent) >= _KEPT:
+            if len(self._recent) >= _KEPT:
                 self._recent.popitem(last=False)
             if len(self._recent) >= _MAX_UNFORGOTTEN:
                 raise RaySystemError(

@@ -36,6 +36,11 @@ FORKED = (
 
 Condition = Callable[[], object]
 
+_OLDER_PEER = (  # as ipc.OtherVersion in Go
+    f"this program is of raygo 0.8.0 or later (protocol {_wire.VERSION}), and its peer of raygo 0.7.0 or earlier "
+    "(protocol 1): stop all peers, install the program's release, and start them with their data directories"
+)
+
 
 def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any], list[int]]:
     """Say Hello. Return the Welcome and its descriptors, of which the job's arena is the first."""
@@ -66,6 +71,8 @@ def handshake(sock: socket.socket, hello: dict[int, Any]) -> tuple[dict[int, Any
     body = read(size - 1)
     if kind == _wire.REFUSED:
         why = _failures.decode(body)
+        if "this peer 1 to 1:" in str(why):  # The text of such a peer names no release.
+            raise ConnectionError(_OLDER_PEER)
         raise why if isinstance(why, ConnectionError) else ConnectionError(f"the peer refused this program: {why}")
     return _cbor.loads(body), fds
 

@@ -90,7 +90,7 @@ def lost_while_away(id: bytes) -> _wire.Value:
     """Return the value of an object that the program has held all along, and that its job does not have."""
     why = (
         f"object {id.hex()}, or an argument of its call, was lost while this program was cut off from its job. It "
-        "could not be sent again: a peer is of an older release, the program was away for too long, or the job "
+        "could not be sent again: the program was away for too long, or the job "
         "continued from an older log. Make the call or the put again"
     )
     return _wire.FAILED, _wire.OBJECT_LOST, lost(why)

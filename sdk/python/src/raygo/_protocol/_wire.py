@@ -6,7 +6,7 @@ import struct
 from collections.abc import Sequence
 from typing import Any
 
-VERSION = 1
+VERSION = 2
 MAX_FRAME = 16 << 20
 MAX_UNREAD = 4 << 20  # bytes of frames that a process may have queued for its peer
 MAX_REFS = 100_000  # in the arguments of one call, and results of one call

@@ -22,9 +22,7 @@ _FILE_CLOCK_TICK = 0.02  # seconds; more than the step of the clock by which fil
 
 def run(source: bytes | None, argv: list[str]) -> None:
     """Become `argv`. With a source that is a script, whose path is relative to the working directory."""
-    socket = os.environ.get(_script_env.SOCKET)
-    if socket is None:
-        raise RuntimeError("a peer of raygo 0.2.0 cannot run this submitted program: upgrade it")
+    socket = os.environ[_script_env.SOCKET]
     if source is not None:
         script = Path(argv[0])
         if not script.exists():  # .gitignore names it

@@ -383,9 +383,9 @@ class Task(Attempt):
         self._end_stream()
 
     def _begin_stream(self) -> None:
-        if self._worker.reads_digests and _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
+        if _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
             self._digest = 0
-        self._window = Window(self.cls.name, self.cls.options, self._worker.paces_streams)
+        self._window = Window(self.cls.name, self.cls.options)
         self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
     def _end_stream(self) -> None:

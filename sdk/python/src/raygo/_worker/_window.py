@@ -28,7 +28,7 @@ _TIME_SLICE, _OFFER_PAUSE = 0.1, 0.001
 class Window:
     """The items that a generator has sent, and that its consumer has not taken."""
 
-    def __init__(self, name: str, options: dict[int, Any], peer_paces: bool) -> None:
+    def __init__(self, name: str, options: dict[int, Any]) -> None:
         self._name = name
         self._options = options
         # The size of each item, oldest first, and their sum.
@@ -36,7 +36,6 @@ class Window:
         self._bytes = 0
         self._scale = 1  # of the limits in the options
         self._keeps_resources = any(map(options.get, _KEPT))
-        self._peer_paces = peer_paces
         self._resumed_at = 0.0
         self._taken = 0
         self._has_warned = False
@@ -71,14 +70,13 @@ class Window:
             self._warn()
             return None, _wire.IN_GET
         is_read = self._taken > 1  # the first item counts as taken once it is awaited
-        return _READ_PAUSE if is_read or not self._peer_paces else _BRIEF_PAUSE, _wire.IN_AHEAD
+        return _READ_PAUSE if is_read else _BRIEF_PAUSE, _wire.IN_AHEAD
 
     def due_offer(self) -> float:
         """Return the seconds for which to offer the CPU now, or 0. A GPU should not stand idle for that."""
         if self._scale == 1 or monotonic() - self._resumed_at < _TIME_SLICE or self._options.get(_wire.GPU):
             return 0
-        # An older peer resumes a stream before it starts any task.
-        return _OFFER_PAUSE if self._peer_paces else _READ_PAUSE
+        return _OFFER_PAUSE
 
     def begin_slice(self) -> None:
         """Note that the generator has its CPU back."""

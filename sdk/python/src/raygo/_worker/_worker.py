@@ -203,7 +203,7 @@ class Worker(FutureSession):
             _deadlocks.refuse_own_call(host, task, needs)
         try:
             holds_up_all = _native.get_ident() == self._main and not (host and host.has_groups)
-            if holds_up_all and self.notes_waits:
+            if holds_up_all:
                 return _deadlocks.watch(self, task, host, needs, wait, timeout)
             if host and timeout is None:
                 return _deadlocks.watch_thread(task, host, needs, wait)

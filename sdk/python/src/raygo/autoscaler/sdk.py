@@ -72,7 +72,7 @@ def _send(session: _session.Session, request: Mapping[str, Any]) -> bool:
         session.query("capacity", json.dumps(request))
     except FullError:  # other threads have many questions in flight
         return True
-    except RayError as error:  # as from a peer of an earlier release
+    except RayError as error:
         if not session.error:  # the end of the job is no news
             _notices.no_effect("request_resources()", str(error))
         return False
