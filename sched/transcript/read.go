@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -85,8 +86,10 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 			return nil
 		}
 		name := p.token()
-		if isRetired(v.Type(), name) && p.take('=') {
-			p.token()
+		if slices.Contains(retired[v.Type()], name) && p.take('=') {
+			if err := p.skipValue(); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
 			continue
 		}
 		i := fieldOf(v.Type(), name)
@@ -97,11 +100,6 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-}
-
-// isRetired reports whether a field is one that only earlier recordings have. Its value is a single token.
-func isRetired(t reflect.Type, name string) bool {
-	return t == reflect.TypeFor[msg.PeerUp]() && name == "features" // up to version 6
 }
 
 func fieldOf(t reflect.Type, name string) int {

@@ -22,6 +22,21 @@ func TestOnlyALaterVersionIsRefused(t *testing.T) {
 	}
 }
 
+func TestRetiredFieldsAreSkipped(t *testing.T) {
+	const now = "directory status={}"
+	for _, recorded := range []string{
+		"directory poll=7 status={}", "directory status={polls=true} poll=7",
+		`directory polled={poll=7 objection="a } b" members=[a b]} status={}`,
+	} {
+		m, err := parseNamed(recorded, messages)
+		if err != nil {
+			t.Errorf("%s: %v", recorded, err)
+		} else if got := Text(m.Interface()); got != now {
+			t.Errorf("%s is read as %q, want %q", recorded, got, now)
+		}
+	}
+}
+
 func TestARenamedTypeKeepsItsRecordedName(t *testing.T) {
 	const recorded = "room round=7"
 	if got := Text(&msg.Capacity{Round: 7}); got != recorded {
