@@ -142,7 +142,7 @@ func (c *Core) startJob(e *msg.JobStarted) {
 	state := job.New(e.Job)
 	state.Apply(&job.Start{
 		Driver: e.Driver, Detached: e.Detached, Expire: e.Expire, Info: e.Info, Builds: e.Platforms,
-		NoLineage: c.cfg.NoLineage,
+		NoLineage: c.cfg.NoLineage, LaterRules: job.Rules - 1,
 	}, nil)
 	j := c.addJob(e.Job, c.cfg.Self)
 	j.driver, j.roster = e.Driver, c.detached.Start(state, detachedOwner{j})

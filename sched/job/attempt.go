@@ -224,11 +224,16 @@ func (t *Task) raised(r *End) {
 		t.job.discard(r.Peer, t.ID, r.Outcomes...)
 		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")
 	}
+	// The program has ended the attempt itself, and may count on the calls that it has made. See Rules.
+	fate := keepChildren
+	if t.job.LaterRules == 0 || v.Code == raygo.CodeCancelled || v.Code == raygo.CodeTaskTimeout {
+		fate = cancelChildren
+	}
 	if o := t.options(); r.Status == raygo.StatusRetry && within(t.Errors, o.MaxRetries) {
-		t.retry(v, &t.Errors, o.RetryBase, o.RetryMax)
+		t.endInRetry(v, fate, &t.Errors, o.RetryBase, o.RetryMax)
 		return
 	}
-	t.failWith(v)
+	t.endInFailure(v, fate)
 }
 
 // died handles an attempt that failed by no fault of the program's, such as a crash or a failed fetch.
@@ -261,14 +266,17 @@ func (t *Task) died(e *End) {
 }
 
 // retry records an attempt that failed with v, adds one to the counter used, and has the task placed
-// again after a backoff between base and most. The children of the failed attempt are cancelled, since
-// nobody can get their results.
+// again after a backoff between base and most. The children of the failed attempt are cancelled.
 func (t *Task) retry(v msg.Value, used *uint32, base, most time.Duration) {
+	t.endInRetry(v, cancelChildren, used, base, most)
+}
+
+func (t *Task) endInRetry(v msg.Value, fate childrenFate, used *uint32, base, most time.Duration) {
 	if v.Failure != nil {
 		v.Failure = t.attribute(v.Failure)
 	}
 	t.attemptOver(v)
-	if t.child != nil {
+	if t.child != nil && fate == cancelChildren {
 		why := raygo.Fail(raygo.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
 		t.abandonChildren(why)
 	}

@@ -31,8 +31,7 @@ type (
 		// NoLineage says that lost objects are not made again.
 		NoLineage bool
 
-		// LaterRules is the job's version of Rules, less one. A zero is not encoded, so release
-		// 0.1.0, which lacks this field, can read logs of version 1.
+		// LaterRules is the job's version of Rules, less one. Logs of version 1 lack the field.
 		LaterRules uint32
 	}
 

@@ -8,7 +8,10 @@ import (
 // Rules is the version of what entries mean. Followers and restarted peers replay a log, and must reach
 // the state that its owner had. So a change to what Apply does, or to a limit that it uses, needs a new
 // version. The old rules have to stay for the jobs that began under them: see Start.LaterRules.
-const Rules = 1
+//
+//	1  A task that raises an error cancels the calls that it has made.
+//	2  Those calls go on.
+const Rules = 2
 
 // RulesOf returns the version of the rules that a snapshot needs, even if this release cannot read the
 // rest of it. It returns 0 for bytes that are no snapshot.

@@ -218,6 +218,27 @@ func TestChildrenOfAFailedAttemptAreCancelled(t *testing.T) {
 	s.failed(2, raygo.CodeCancelled)
 }
 
+// A log of the first rules has no end for such children, so its replay must still cancel them.
+func TestChildrenOfATaskThatRaisesGoOnUnlessTheJobHasTheFirstRules(t *testing.T) {
+	for laterRules := range uint32(Rules) {
+		for _, status := range []raygo.Status{raygo.StatusFailed, raygo.StatusRetry} {
+			s := begin(t)
+			s.LaterRules = laterRules
+			s.do(submit(1, plain), "ready 1")
+			s.do(&Give{taskID(1), "b"}, "")
+			child := submit(2, plain)
+			child.Parent = taskID(1)
+			s.do(child, "ready 2")
+			end := done(1, "b", 1, failure(raygo.CodeApp, "bad row"))
+			end.Status = status
+			s.Apply(end, nil)
+			if goesOn := s.Task(taskID(2)) != nil; goesOn != (laterRules > 0) {
+				t.Errorf("under rules %d and status %d, the child goes on: %t", laterRules+1, status, goesOn)
+			}
+		}
+	}
+}
+
 // Law 8.
 func TestATaskThatIgnoresItsCancelLingers(t *testing.T) {
 	s := begin(t)

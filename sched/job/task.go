@@ -379,8 +379,18 @@ func (t *Task) attribute(why *raygo.Failure) *raygo.Failure {
 	return &f
 }
 
-// failWith settles the task, and fails every object that it was to make.
-func (t *Task) failWith(v msg.Value) {
+// failWith settles the task, fails every object that it was to make, and cancels the calls that it has made.
+func (t *Task) failWith(v msg.Value) { t.endInFailure(v, cancelChildren) }
+
+// childrenFate says what becomes of the calls that a failed attempt has made.
+type childrenFate int
+
+const (
+	cancelChildren childrenFate = iota
+	keepChildren
+)
+
+func (t *Task) endInFailure(v msg.Value, fate childrenFate) {
 	if t.Settled {
 		return
 	}
@@ -388,7 +398,7 @@ func (t *Task) failWith(v msg.Value) {
 	t.settle(v)
 	t.job.Failed++
 	t.results().fail(t, v)
-	if t.child != nil && (t.Cancel == nil || !t.Cancel.Alone) {
+	if t.child != nil && fate == cancelChildren && (t.Cancel == nil || !t.Cancel.Alone) {
 		t.abandonChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function))
 	}
 	t.leaveTree()

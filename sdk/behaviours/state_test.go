@@ -56,7 +56,7 @@ func waitsInFn(ctx context.Context, dir, how string) (int, error) {
 
 // parentErrFn submits a child that holds on and fails itself.
 func parentErrFn(ctx context.Context, dir string) (int, error) {
-	hold.Options(raygo.NumCPUs(0)).Remote(ctx, dir)
+	deaf.Options(raygo.NumCPUs(0)).Remote(ctx, dir)
 	for !fileExists(filepath.Join(dir, "began")) {
 		time.Sleep(time.Millisecond)
 	}
@@ -204,14 +204,16 @@ func TestAfterTheJob(t *testing.T) {
 	}
 }
 
-// behaviour 217
-func TestDescendantsOfAFailedParent(t *testing.T) {
+func TestTheCallsOfAParentThatReturnsAnErrorGoOn(t *testing.T) {
 	p := peertest.Start(t, node.Config{})
-	ctx := p.Driver()
-	if _, err := raygo.Get(ctx, parentErr.Remote(ctx, t.TempDir())); err == nil {
+	ctx, dir := p.Driver(), t.TempDir()
+	if _, err := raygo.Get(ctx, parentErr.Remote(ctx, dir)); err == nil {
 		t.Fatal("no error")
 	}
-	eventually(t, "the child is marked", func() bool { return states(t, p, "holdFn")["FAILED"] == 1 })
+	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the child finishes", func() bool { return states(t, p, "deafFn")["FINISHED"] == 1 })
 }
 
 // behaviour 218
