@@ -129,7 +129,7 @@ same --user share their jobs, and those invited with --mine share this machine's
 			if err != nil {
 				return err
 			}
-			return s.Printer(cmd).Value(inv, func(w io.Writer) { fmt.Fprintln(w, inv.Text) })
+			return printSecret(cmd, s, inv, inv.Text)
 		},
 	}
 	cmd.Flags().StringVar(&role, "role", role, "role of the new machine: peer, client or read")

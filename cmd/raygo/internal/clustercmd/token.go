@@ -49,7 +49,7 @@ your jobs from any of them, even when this one is gone.
 
 A token is a secret: treat it like a password, and hand it to peers by --join-file
 or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.`,
-		Example: `  (umask 077; raygo cluster token --mine --ttl 30d > token)
+		Example: `  raygo cluster token --mine --ttl 30d > token
   raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001    # on each machine`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -69,7 +69,7 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the token names no peer, so start new peers with --bootstrap "+
 					"or --mdns; their membership expires with the token unless a member has used the cluster key")
 			}
-			return s.Printer(cmd).Value(t, func(w io.Writer) { fmt.Fprintln(w, t.Text) })
+			return printSecret(cmd, s, t, t.Text)
 		},
 	}
 	cmd.Flags().StringVar(&q.role, "role", q.role, "role of the new machines: peer, client or read")
@@ -78,6 +78,18 @@ or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.
 	cmd.Flags().StringArrayVar(&q.addrs, "bootstrap", nil,
 		"`MULTIADDR` of a peer to include in the token (repeatable; default up to four running peers)")
 	return cmd
+}
+
+// printSecret prints a token or an invite. If the output is a file, only its owner may read it afterwards.
+func printSecret(cmd *cobra.Command, s *cli.Flags, value any, text string) error {
+	if out, isFile := cmd.OutOrStdout().(*os.File); isFile {
+		if info, err := out.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 {
+			if err := out.Chmod(info.Mode().Perm() &^ 0o077); err != nil {
+				return fmt.Errorf("other users could read the output: %w; write it to a file of your own", err)
+			}
+		}
+	}
+	return s.Printer(cmd).Value(value, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
 // make signs the token here if the key is given, and asks the peer otherwise.
