@@ -51,6 +51,11 @@ func TestExecFiles(t *testing.T) {
 			"ran 1\na\nd/e/b.txt:b\nran 2\n",
 		},
 		"a directory as input": {`raygo exec -- find {} -type f ::: d`, "d/e/b.txt\n"},
+		"a large directory is sent only as a base file": {
+			`mkdir -p all/logs; for n in $(seq 201); do echo $n > all/logs/$n; done
+			 raygo exec -- 'grep -r {} all/logs | wc -l' ::: 200 > said 2>&1 || grep -c 'basefile all/logs' said
+			 raygo exec --basefile all -- 'grep -r {} all/logs | wc -l' ::: 200`, "1\n1\n",
+		},
 		"other files": {
 			`raygo exec -- 'cat $(echo a).txt' ::: link 2>&1 | grep -c basefile
 			 raygo exec --basefile a.txt -- 'cat $(echo a).txt #' ::: 1`, "1\na\n",

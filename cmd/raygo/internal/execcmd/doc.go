@@ -27,8 +27,8 @@
 //   - an input that names a file, or a directory by a relative path (--as text and --as file override
 //     this guess);
 //   - files that the command names by relative paths or patterns, such as ./step.sh, {.}.json or *.h;
-//   - directories that it names, such as out/. Above 200 files or 16 MiB they are empty, and raygo
-//     says so. . and .. bring no content;
+//   - directories that it names, such as out/. Above 200 files or 16 MiB the command fails, unless
+//     --basefile names them. . and .. bring no content;
 //   - each --basefile PATH.
 //
 // Other absolute paths are the peer's own: nothing is sent there or fetched from there. The copy of an

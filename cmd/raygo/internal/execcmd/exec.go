@@ -281,9 +281,6 @@ func (f *execFlags) execute(
 			return err
 		}
 		defer func() { err = errors.Join(err, o.Log.Close()) }()
-		if o.Log.ByNumber() {
-			report.note("the job log lists another command; inputs are skipped by the numbers of those lines")
-		}
 	}
 	dir, remove, err := node.TempDir()
 	if err != nil {

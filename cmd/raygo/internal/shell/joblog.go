@@ -34,13 +34,11 @@ const jobLogHeader = "Seq\tHost\tStarttime\tJobRuntime\tSend\tReceive\tExitval\t
 // JobLog lists the commands that have ended, in the format of GNU parallel's --joblog.
 //
 // GNU parallel resumes by a command's number, and so skips the wrong ones if the list of inputs has
-// changed. A JobLog goes by the command's text, and by number only if the command itself was changed.
+// changed. A JobLog goes by the command's text, and refuses to resume a log of another command.
 type JobLog struct {
 	file *os.File
 	// commands counts how many more times each command is to be skipped, by its text.
 	commands map[string]int
-	// numbers are the sequence numbers to skip. They come from lines that do not match this run's template.
-	numbers map[int]bool
 }
 
 // logEntry identifies a command in a log.
@@ -55,7 +53,7 @@ func OpenJobLog(path string, resume Resume, t *Template) (_ *JobLog, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("open the job log: %w", err)
 	}
-	l := &JobLog{file: file, commands: map[string]int{}, numbers: map[int]bool{}}
+	l := &JobLog{file: file, commands: map[string]int{}}
 	if err := l.begin(resume, t.shape()); err != nil {
 		return nil, errors.Join(fmt.Errorf("job log %s: %w", path, err), file.Close())
 	}
@@ -97,7 +95,8 @@ func (l *JobLog) begin(resume Resume, shape *regexp.Regexp) error {
 		case shape.MatchString(unquoted(e.command)):
 			l.commands[e.command]++
 		default:
-			l.numbers[e.seq] = true
+			return errors.New("it lists another command, so it cannot say which inputs are done: " +
+				"resume with the earlier command, or name a new job log")
 		}
 	}
 	// New lines must follow whole lines in the same encoding.
@@ -139,21 +138,15 @@ func parseJobLog(text string) (lines []string, succeeded map[logEntry]bool, err 
 	return lines, succeeded, nil
 }
 
-// ByNumber reports whether the log has lines of another command, whose numbers decide what is skipped.
-func (l *JobLog) ByNumber() bool { return len(l.numbers) > 0 }
-
 // skips reports whether the log says to skip a command. It must be called only once for each
 // command, because it uses up the matching line. A nil log skips nothing.
-func (l *JobLog) skips(seq int, command string) bool {
+func (l *JobLog) skips(command string) bool {
 	command = oneLine(command)
-	switch {
-	case l == nil:
+	if l == nil || l.commands[command] == 0 {
 		return false
-	case l.commands[command] > 0:
-		l.commands[command]--
-		return true
 	}
-	return l.numbers[seq]
+	l.commands[command]--
+	return true
 }
 
 // oneLine escapes the line ends in a command, as the log stores it.

@@ -19,13 +19,12 @@ func TestResume(t *testing.T) {
 		resume               Resume
 		runs                 string
 	}{
-		"logged":          {savedLog, "echo", inputs, ResumeLogged, "b"},
-		"failed":          {savedLog, "echo {}", inputs, ResumeFailed, "b c"},
-		"anew":            {savedLog, "echo", inputs, ResumeNone, inputs},
-		"empty":           {"", "echo", inputs, ResumeLogged, inputs},
-		"a longer list":   {savedLog, "echo", "a " + inputs + " c", ResumeLogged, "a b c"},
-		"another command": {savedLog, "cat {}", inputs, ResumeLogged, "b"},
-		"a torn line":     {savedLog + "2\t:\t17", "echo", inputs, ResumeLogged, "b"},
+		"logged":        {savedLog, "echo", inputs, ResumeLogged, "b"},
+		"failed":        {savedLog, "echo {}", inputs, ResumeFailed, "b c"},
+		"anew":          {savedLog, "echo", inputs, ResumeNone, inputs},
+		"empty":         {"", "echo", inputs, ResumeLogged, inputs},
+		"a longer list": {savedLog, "echo", "a " + inputs + " c", ResumeLogged, "a b c"},
+		"a torn line":   {savedLog + "2\t:\t17", "echo", inputs, ResumeLogged, "b"},
 		"edited": {
 			"\ufeff" + strings.ReplaceAll(strings.TrimSpace(savedLog), "\n", "\r\n\r\n"),
 			"echo", inputs, ResumeLogged, "b",
@@ -44,7 +43,7 @@ func TestResume(t *testing.T) {
 			defer log.Close()
 			var ran []string
 			for i, input := range strings.Fields(c.inputs) {
-				if cmd, _ := template.fill(texts(input), i+1, 1); !log.skips(i+1, cmd.shown) {
+				if cmd, _ := template.fill(texts(input), i+1, 1); !log.skips(cmd.shown) {
 					ran = append(ran, input)
 					log.add(&Result{Seq: i + 1, Command: cmd.shown})
 				}
@@ -57,6 +56,16 @@ func TestResume(t *testing.T) {
 		if got := run(ResumeLogged); got != "" {
 			t.Errorf("%s: the second resume ran %q", name, got)
 		}
+	}
+}
+
+func TestALogOfAnotherCommandIsNotResumed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	os.WriteFile(path, []byte(savedLog), 0o600)
+	template, _ := NewTemplate([]string{"cat {}"}, "{}", 1)
+	_, err := OpenJobLog(path, ResumeLogged, template)
+	if text, _ := os.ReadFile(path); err == nil || string(text) != savedLog {
+		t.Errorf("got %v, and the file has %q", err, text)
 	}
 }
 

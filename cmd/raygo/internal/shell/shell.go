@@ -248,7 +248,7 @@ func (r *runner) begin(ctx context.Context, goroutines *sync.WaitGroup, input []
 	if err == nil {
 		p.Command = c.shown
 	}
-	if r.o.Log.skips(p.Seq, p.Command) {
+	if r.o.Log.skips(p.Command) {
 		return
 	}
 	call := Call{Dir: r.dir, Discard: r.o.Discard, Timeout: r.o.Timeout, Retries: r.o.Retries, Most: r.o.Most}

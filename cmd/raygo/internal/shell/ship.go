@@ -38,12 +38,20 @@ type shipper struct {
 	as string
 	// base are the entries of Options.BaseFiles, which every command gets.
 	base []Entry
+	// baseFiles has the absolute paths of Options.BaseFiles.
+	baseFiles []string
 	// note prints a remark for the user.
 	note func(string)
 	// named has the content of each directory that a command names, as it was when first listed.
-	named map[string][]Entry
+	named map[string]listing
 	// stored has the latest version of each file that commands under way have in the object store, by path.
 	stored map[string]*stored
+}
+
+// listing is the result of listTree.
+type listing struct {
+	entries []Entry
+	err     error
 }
 
 // stored is one version of a file in the object store. All commands that need it share it.
@@ -75,7 +83,7 @@ type shipment struct {
 }
 
 func newShipper(dir string, o *Options) (*shipper, error) {
-	s := &shipper{dir: dir, as: o.As, note: o.Note, named: map[string][]Entry{}, stored: map[string]*stored{}}
+	s := &shipper{dir: dir, as: o.As, note: o.Note, named: map[string]listing{}, stored: map[string]*stored{}}
 	for _, path := range o.BaseFiles {
 		abs, err := s.absolute(path)
 		if err != nil {
@@ -85,7 +93,7 @@ func newShipper(dir string, o *Options) (*shipper, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--basefile: %w", err)
 		}
-		s.base, s.named[abs] = append(s.base, entries...), nil
+		s.base, s.baseFiles, s.named[abs] = append(s.base, entries...), append(s.baseFiles, abs), listing{}
 	}
 	return s, nil
 }
@@ -250,7 +258,9 @@ func (s *shipper) addName(m manifest, sh *shipment, n name) error {
 				sh.appends[abs] = true
 			}
 			if n.use != useAppend && n.use != useWrite && (!n.fromInput || s.as != AsText) {
-				s.addNamed(m, sh, abs, n.fromInput && n.use != usePattern)
+				if err := s.addNamed(m, sh, abs, n.fromInput && n.use != usePattern); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -275,7 +285,7 @@ func expand(word string, u use) []string {
 // addNamed adds to m the file or directory at path, if there is one. A directory is sent without
 // its content if it is derived from an input, as {//} is, or if it is the working directory or
 // above it.
-func (s *shipper) addNamed(m manifest, sh *shipment, path string, derived bool) {
+func (s *shipper) addNamed(m manifest, sh *shipment, path string, derived bool) error {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -284,20 +294,28 @@ func (s *shipper) addNamed(m manifest, sh *shipment, path string, derived bool) 
 	case info.IsDir():
 		m.add(Entry{Path: path, Mode: info.Mode()})
 		sh.scope = append(sh.scope, path)
-		if derived || within(s.dir, path) {
-			return
+		if !derived && !within(s.dir, path) {
+			return s.addContent(m, path)
 		}
-		entries, seen := s.named[path]
-		if !seen {
-			if entries, err = listTree(path, true); err != nil {
-				name := relative(s.dir, path)
-				s.note(fmt.Sprintf("commands find the directory %s empty (%v); --basefile %s sends what is in it",
-					name, err, quote(name)))
-			}
-			s.named[path] = entries
-		}
-		m.add(entries...)
 	}
+	return nil
+}
+
+// addContent adds to m what is in a directory that a command names. A command must not find it empty instead.
+func (s *shipper) addContent(m manifest, dir string) error {
+	content, seen := s.named[dir]
+	if !seen {
+		content.entries, content.err = listTree(dir, true)
+		s.named[dir] = content
+	}
+	isInBase := func(base string) bool { return within(dir, base) }
+	if content.err != nil && !slices.ContainsFunc(s.baseFiles, isInBase) {
+		name := relative(s.dir, dir)
+		return fmt.Errorf("the directory %s is not sent, since %w; send it with --basefile %s, "+
+			"or use --workdir if the peers share your file system", name, content.err, quote(name))
+	}
+	m.add(content.entries...)
+	return nil
 }
 
 // relative names a path for a user who is in dir.
