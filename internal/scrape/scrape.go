@@ -3,6 +3,8 @@
 package scrape
 
 import (
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -30,12 +32,15 @@ func (s Sink) Counter(name, help string, v float64, labels ...string) {
 	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, values...)
 }
 
+// Label returns a user's text as the value of a label, which must be UTF-8. Different texts may give one label.
+func Label(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+
 // describe makes a metric's descriptor, and returns the values of labels, which has names and
 // values in turn.
 func describe(name, help string, labels []string) (d *prometheus.Desc, values []string) {
 	var names []string
 	for i := 0; i < len(labels); i += 2 {
-		names, values = append(names, labels[i]), append(values, labels[i+1])
+		names, values = append(names, labels[i]), append(values, Label(labels[i+1]))
 	}
 	return prometheus.NewDesc("raygo_"+name, help, names, nil), values
 }

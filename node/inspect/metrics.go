@@ -17,6 +17,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	defer in.names.mu.Unlock()
 	all := map[string]*functionCount{}
 	of := func(name string) *functionCount {
+		name = scrape.Label(name)
 		if all[name] == nil {
 			all[name] = new(functionCount)
 		}
@@ -54,7 +55,8 @@ func (in *Inspector) metrics(s scrape.Sink) {
 			of(t.Function).addEnded(&functionCount{
 				finished: t.Finished, failed: t.Failed, run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
 			}, 1)
-			jobsOf[t.Function] = append(jobsOf[t.Function], t.Job)
+			label := scrape.Label(t.Function)
+			jobsOf[label] = append(jobsOf[label], t.Job)
 		}
 	})
 	for name, jobs := range jobsOf {

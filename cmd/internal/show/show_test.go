@@ -141,3 +141,13 @@ func TestWords(t *testing.T) {
 		}
 	}
 }
+
+func TestACellCannotSteerTheTerminal(t *testing.T) {
+	columns := []Column[string]{{Head: "NAME", Cell: func(name string) string { return name }}}
+	var out strings.Builder
+	Rows(&out, []string{"parse \x1b[31mcafé"}, columns, false)
+	Fields(&out, "parse \x1b[31mcafé", columns)
+	if strings.Count(out.String(), "parse [31mcafé") != 2 {
+		t.Errorf("it prints %q", out.String())
+	}
+}

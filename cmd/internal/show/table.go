@@ -75,7 +75,7 @@ func Fields[R any](w io.Writer, r R, columns []Column[R]) {
 	t := newTable(w)
 	for _, c := range columns {
 		if v := c.Cell(r); v != "" {
-			t.AppendRow(table.Row{strings.ToLower(c.Head) + ":", strings.Join(strings.Fields(v), " ")})
+			t.AppendRow(table.Row{strings.ToLower(c.Head) + ":", plainText(v)})
 		}
 	}
 	t.Render()
@@ -130,9 +130,12 @@ func Answered(peers ipc.Asked) string {
 // widestCell is the most characters that a cell of a table shows.
 const widestCell = 120
 
-// oneLine collapses the white space in a cell, and truncates it to widestCell.
+// plainText collapses white space and control characters, so that a user's text cannot steer the terminal.
+func plainText(s string) string { return strings.Join(strings.Fields(strings.Map(Printable, s)), " ") }
+
+// oneLine makes plain text of a cell, and truncates it to widestCell.
 func oneLine(s string) string {
-	s = strings.Join(strings.Fields(s), " ")
+	s = plainText(s)
 	if r := []rune(s); len(r) > widestCell {
 		return string(r[:widestCell-1]) + "…"
 	}

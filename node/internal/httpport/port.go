@@ -83,7 +83,9 @@ func token(path string) (string, error) {
 // Serve answers until ctx ends. page handles all paths but those of metrics and profiles, and may be nil.
 func (p *Port) Serve(ctx context.Context, metrics prometheus.Gatherer, page http.Handler) error {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	// One bad series, such as a duplicate, must not hide all others.
+	options := promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, options))
 	mux.HandleFunc("GET /debug/pprof/{name}", serveProfile)
 	if page != nil {
 		mux.Handle("/", page)

@@ -30,6 +30,14 @@ def test_metrics_of_a_task_are_exported(no_session):
         assert exported() >= {'ray_app_rows_total{table="users"} 10', 'ray_size_bucket{le="2"} 2', "ray_size_count{} 3"}
 
 
+def test_names_that_are_not_utf8_are_counted_as_one(no_session):
+    with Cluster() as cluster, raygo.init(cluster.add("--http=127.0.0.1:0").env["RAYGO_ADDRESS"]):
+        parse = raygo.remote(lambda: 1)
+        raygo.get([parse.options(name=name).remote() for name in ("caf\udce9", "caf\udce8")])
+        series = 'raygo_task_attempts_total{function="caf\ufffd",outcome="finished"} 2'
+        until(lambda: series in cluster.peers[0].raygo("metrics"))
+
+
 def totals(peer):
     """The sum of each counter of programs, over all its series."""
     found = collections.Counter()
