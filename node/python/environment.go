@@ -156,7 +156,10 @@ func (j *Job) addLayers(ctx context.Context, box Sandbox, in *Interpreter, setup
 	st := &stack{job: j, box: box, in: in, like: like, installed: installed}
 	timeout := setup.Timeout
 	if lacking := st.lacking(caller.Installed); len(lacking) > 0 {
-		st.try(ctx, "the program's packages", reproducing(&caller, lacking, timeout))
+		if err := st.add(ctx, reproducing(&caller, lacking, timeout)); err != nil {
+			return fmt.Errorf("install the program's packages: %w\n"+
+				"To run with the packages that the peer has, set RAY_ENABLE_UV_RUN_RUNTIME_ENV=0 for the program", err)
+		}
 	}
 	if namesPackages {
 		if err := st.add(ctx, setup.Install); err != nil {
@@ -165,8 +168,9 @@ func (j *Job) addLayers(ctx context.Context, box Sandbox, in *Interpreter, setup
 		s.Packages = st.layers[0]
 	}
 	if len(setup.Needs) > 0 {
-		st.try(ctx, "what the wheels of py_modules require",
-			&ipc.Packages{Requirements: setup.Needs, AsPip: true, Timeout: timeout})
+		if err := st.add(ctx, &ipc.Packages{Requirements: setup.Needs, AsPip: true, Timeout: timeout}); err != nil {
+			return fmt.Errorf("install what the wheels of py_modules require: %w", err)
+		}
 	}
 	s.Layers = st.layers
 	return ctx.Err()

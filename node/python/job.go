@@ -88,8 +88,6 @@ type Job struct {
 	// listed caches the results of installed.
 	listed map[string]string
 	failed map[string]failed // installations, by their directory in the cache
-	// forgone has the sets of packages that workers do without, since they could not be installed.
-	forgone map[string]bool
 }
 
 // Platform is what a peer tells the scheduler that it has: see msg.Runs.

@@ -2,7 +2,6 @@ package python
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,39 +32,6 @@ func (st *stack) add(ctx context.Context, p *ipc.Packages) error {
 	st.installed = strings.Join(slices.Insert(entries, 1, glob(dir, "*.dist-info")...), "\x00")
 	st.layers = slices.Insert(st.layers, 0, dir)
 	return nil
-}
-
-// try adds packages that the user has not asked for in so many words. The tasks may not need them, and the machine may
-// reach no index. So if that fails, the user is told once, and all workers of the job do without them.
-func (st *stack) try(ctx context.Context, what string, p *ipc.Packages) {
-	j, key := st.job, hash(p.Requirements...)
-	j.mu.Lock()
-	isForgone := j.forgone[key]
-	j.mu.Unlock()
-	if isForgone {
-		return
-	}
-	err := st.add(ctx, p)
-	if err == nil || ctx.Err() != nil || !j.forgo(key) {
-		return
-	}
-	text := fmt.Sprintf("raygo: tasks at this peer run with the packages of %s, and without %s: %v",
-		st.in.Path, what, err)
-	for line := range strings.SplitSeq(text, "\n") {
-		st.box.Say(line)
-	}
-}
-
-// forgo notes that workers do without a set of packages, and reports whether that is new.
-func (j *Job) forgo(key string) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.forgone == nil {
-		j.forgone = map[string]bool{}
-	}
-	isNew := !j.forgone[key]
-	j.forgone[key] = true
-	return isNew
 }
 
 // lacking returns the requirements for those of ipc.CallersPython.Installed that workers would not import.

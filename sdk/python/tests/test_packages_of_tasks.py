@@ -71,12 +71,13 @@ def test_uv_run_brings_its_project_and_what_it_adds(cluster, tmp_path):
     assert first.stderr.count("installing later==2") == 1 and "installing" not in second.stderr
 
 
-def test_a_peer_that_reaches_no_index_says_so_and_runs_the_task(cluster, tmp_path):
+def test_a_peer_that_reaches_no_index_refuses_the_task(cluster, tmp_path):
     wheel(tmp_path / "private", 3)
     write(tmp_path, {"main.py": "    import sample" + LOOK})
-    done = start(cluster.peers[0], tmp_path, *"uv run --find-links private --with sample==3 main.py sample".split())
-    assert done.stdout == "head has [3]\nfar has [1]\n"
-    assert "without the program's packages" in done.stderr and "sample is 3 here and 1 on" in done.stderr
+    command = "uv run --find-links private --with sample==3 main.py sample".split()
+    done = run(sys.executable, "-m", "raygo", *command, cwd=tmp_path, env=cluster.peers[0].env, ok=False)
+    assert done.stdout == "head has [3]\n"
+    assert "RuntimeEnvSetupError" in done.stderr and "install the program's packages" in done.stderr
 
 
 def test_a_host_needs_nothing_but_uv(cluster, tmp_path, monkeypatch):
