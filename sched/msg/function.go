@@ -25,14 +25,14 @@ func WithoutNumbers(name string) string {
 	return strings.Join(words, " ")
 }
 
-// limitVariable carries Options.MaxConcurrent in a job's log. The log's format has no field for it, and
+// LimitVariable carries Options.MaxConcurrent in a job's log. The log's format has no field for it, and
 // followers of 0.4.0 must be able to read the log.
-const limitVariable = "RAYGO_MAX_CONCURRENT"
+const LimitVariable = "RAYGO_MAX_CONCURRENT"
 
 // ForLog returns options as they are to be written to a job's log.
 func ForLog(o raygo.Options) raygo.Options {
 	if o.MaxConcurrent > 0 {
-		env := map[string]string{limitVariable: strconv.Itoa(o.MaxConcurrent) + " " + o.LimitOf}
+		env := map[string]string{LimitVariable: strconv.Itoa(o.MaxConcurrent) + " " + o.LimitOf}
 		maps.Copy(env, o.Env)
 		o.Env, o.MaxConcurrent, o.LimitOf = env, 0, ""
 	}
@@ -41,16 +41,16 @@ func ForLog(o raygo.Options) raygo.Options {
 
 // FromLog undoes ForLog.
 func FromLog(o raygo.Options) raygo.Options {
-	number, function, _ := strings.Cut(o.Env[limitVariable], " ")
+	number, function, _ := strings.Cut(o.Env[LimitVariable], " ")
 	if limit, err := strconv.Atoi(number); err == nil && limit > 0 {
 		o.Env, o.MaxConcurrent, o.LimitOf = maps.Clone(o.Env), limit, function
-		delete(o.Env, limitVariable)
+		delete(o.Env, LimitVariable)
 	}
 	return o
 }
 
 // IsLimited reports whether options that come from a job's log have a MaxConcurrent.
-func IsLimited(logged *raygo.Options) bool { return logged.Env[limitVariable] != "" }
+func IsLimited(logged *raygo.Options) bool { return logged.Env[LimitVariable] != "" }
 
 // IsScript reports whether a class is that of a submitted program.
 func IsScript(o *raygo.Options) bool { return o.Name == scriptName }

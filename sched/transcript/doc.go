@@ -11,7 +11,7 @@
 // in Go, and those that are empty are left out. A task is written as job/process/number, an
 // object as task.index, and the zeros at the end of a job's ID are left out. Bytes that the
 // core only passes on are written as their length and a sum: #12:5f1c9a3e. So a transcript
-// has names, messages of failures and environment settings, but of arguments and results no
+// has names and messages of failures, but of arguments, results and environment variables no
 // more than what a sum of four bytes tells.
 //
 // The entries of a job's log are such bytes too, but a follower reads them. So a recording of a

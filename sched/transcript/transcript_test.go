@@ -115,11 +115,13 @@ func TestWhatWasRecordedIsPlayedAgain(t *testing.T) {
 	var file bytes.Buffer
 	r := NewRecorder(&file, 1<<20, cfg)
 	core, now := sched.New(cfg), time.Now()
+	options := raygo.DefaultOptions()
+	options.Env = map[string]string{"TOKEN": "a secret"}
 	var want []string
 	job, task := raygo.JobID{1}, raygo.NewTaskID(raygo.JobID{1}, 1, 1)
 	for i, ev := range []msg.Event{
 		&msg.JobStarted{Job: job, Driver: 1},
-		&msg.ClassDefined{Class: 1, Job: job, Function: "main.double", Options: raygo.DefaultOptions()},
+		&msg.ClassDefined{Class: 1, Job: job, Function: "main.double", Options: options},
 		&msg.Submit{Task: task, Class: 1, Proc: 1, Args: []byte("a secret")},
 		&msg.WorkerStarted{Worker: 1, Proc: 2, PID: 3},
 		&msg.Result{
@@ -137,7 +139,7 @@ func TestWhatWasRecordedIsPlayedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(file.String(), "secret") {
-		t.Error("the recording has arguments")
+		t.Error("the recording has arguments or variables")
 	}
 	var got []string
 	err := Play(&file, func(s *Step) error {

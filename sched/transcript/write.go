@@ -5,8 +5,11 @@ import (
 	"cmp"
 	"encoding/hex"
 	"fmt"
+	"hash/crc32"
 	"hash/fnv"
+	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,9 +47,32 @@ func appendFields(b []byte, v reflect.Value, spaced bool) []byte {
 		}
 		spaced = true
 		b = append(append(b, lower(t.Field(i).Name)...), '=')
+		if env, isEnv := f.Interface().(map[string]string); isEnv && t.Field(i).Name == "Env" {
+			f = reflect.ValueOf(concealed(env))
+		}
 		b = appendValue(b, f)
 	}
 	return b
+}
+
+// readByCore are the variables whose values the core interprets. It only compares those of others.
+var readByCore = []string{
+	raygo.ImportsVariable, raygo.PerPeerVariable, raygo.UpgradeVariable, msg.DevicesVariable, msg.LimitVariable,
+}
+
+// concealedValue matches what concealed makes of a value.
+var concealedValue = regexp.MustCompile(`^sum:[0-9a-f]{8}$`)
+
+// concealed returns environment variables with a sum in place of each value that may be a secret. A sum stays as it is,
+// so a replay prints what was recorded.
+func concealed(env map[string]string) map[string]string {
+	env = maps.Clone(env)
+	for name, value := range env {
+		if !slices.Contains(readByCore, name) && !concealedValue.MatchString(value) {
+			env[name] = fmt.Sprintf("sum:%08x", crc32.ChecksumIEEE([]byte(value)))
+		}
+	}
+	return env
 }
 
 func appendValue(b []byte, v reflect.Value) []byte {
