@@ -5,7 +5,6 @@ package peertest_test
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"path/filepath"
 	"strings"
 	"sync"
