@@ -44,9 +44,10 @@ func (w *Watch) checkTypes(checkpoint []byte) error {
 				continue
 			}
 			skipped := slices.DeleteFunc(fields, func(f reflect.StructField) bool { return !isSkipped(text, &f) })
+			hasData := func(f reflect.StructField) bool { return isData(f.Type, state.PkgPath()) }
 			if t == state {
 				w.suspect(skipped)
-			} else if i := slices.IndexFunc(skipped, func(f reflect.StructField) bool { return isData(f.Type) }); i >= 0 {
+			} else if i := slices.IndexFunc(skipped, hasData); i >= 0 {
 				return lostField(t, skipped[i].Name)
 			}
 		}
@@ -122,16 +123,18 @@ func isNamed(text []byte, f *reflect.StructField) bool {
 	return slices.ContainsFunc(forms, func(form string) bool { return bytes.Contains(text, []byte(form)) })
 }
 
-// isData reports whether a type has only numbers, text and times. Locks, clients and pointers to a parent are
-// left unexported on purpose.
-func isData(t reflect.Type) bool {
+// isData reports whether a type has numbers, text, times or structs of the user's package, which is own.
+// Locks, clients and pointers to a parent are left unexported on purpose.
+func isData(t reflect.Type, own string) bool {
 	const maxDepth = 8 // A type may contain itself.
 	for range maxDepth {
 		switch t.Kind() {
 		case reflect.Slice, reflect.Array, reflect.Map:
 			t = t.Elem()
+		case reflect.Struct:
+			return t.PkgPath() == own || t.PkgPath() == "" || t == reflect.TypeFor[time.Time]()
 		default:
-			return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String || t == reflect.TypeFor[time.Time]()
+			return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
 		}
 	}
 	return false

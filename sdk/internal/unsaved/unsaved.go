@@ -3,7 +3,6 @@ package unsaved
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"math/bits"
@@ -48,7 +47,7 @@ type Watch struct {
 }
 
 type process struct {
-	environ []string
+	environ []string // sorted
 	folder  string
 	// goroutines has the function of each that runs the user's code, by its ID.
 	goroutines map[string]string
@@ -64,12 +63,18 @@ func New(state reflect.Type, withProcess bool, load func(checkpoint []byte) any)
 	return w
 }
 
-// Check takes each checkpoint with its state, and returns an error if a restore would lose something. Its costly part
-// looks at ever fewer of them, and whenever there are more goroutines than before.
+// Check takes each checkpoint with its state, and returns an error if a restore would lose something. Listing the
+// goroutines stops the process, so that is done for ever fewer checkpoints, and whenever there are more than before.
 func (w *Watch) Check(state any, checkpoint []byte) (err error) {
 	w.checkpoints++
-	if w.hasFailed || bits.OnesCount64(w.checkpoints) == 1 || w.before != nil && runtime.NumGoroutine() > w.most {
-		err = cmp.Or(w.checkProcess(), w.checkTypes(checkpoint))
+	if w.before != nil {
+		err = w.checkSettings()
+		if err == nil && (w.hasFailed || bits.OnesCount64(w.checkpoints) == 1 || runtime.NumGoroutine() > w.most) {
+			err = w.checkGoroutines()
+		}
+	}
+	if err == nil {
+		err = w.checkTypes(checkpoint)
 	}
 	if err == nil {
 		err = w.checkFields(reflect.ValueOf(state).Elem(), checkpoint)
@@ -78,10 +83,7 @@ func (w *Watch) Check(state any, checkpoint []byte) (err error) {
 	return err
 }
 
-func (w *Watch) checkProcess() error {
-	if w.before == nil {
-		return nil
-	}
+func (w *Watch) checkGoroutines() error {
 	now, began := w.look(), time.Now()
 	for function := w.newGoroutine(now); function != ""; function = w.newGoroutine(now) {
 		if time.Since(began) > ending {
@@ -91,11 +93,15 @@ func (w *Watch) checkProcess() error {
 		now = w.look()
 	}
 	w.most = max(w.most, runtime.NumGoroutine())
-	if now.folder != w.before.folder {
+	return nil
+}
+
+func (w *Watch) checkSettings() error {
+	if folder, _ := os.Getwd(); folder != w.before.folder {
 		return fmt.Errorf("it has changed its working folder, %s", processRemedy)
 	}
-	for _, variable := range now.environ {
-		if !slices.Contains(w.before.environ, variable) {
+	for _, variable := range os.Environ() {
+		if _, isOld := slices.BinarySearch(w.before.environ, variable); !isOld {
 			name, _, _ := strings.Cut(variable, "=")
 			return fmt.Errorf("it has set the environment variable %s, %s", name, processRemedy)
 		}
@@ -113,7 +119,7 @@ func (w *Watch) newGoroutine(now *process) string {
 }
 
 func (w *Watch) look() *process {
-	p := &process{environ: os.Environ(), goroutines: map[string]string{}}
+	p := &process{environ: slices.Sorted(slices.Values(os.Environ())), goroutines: map[string]string{}}
 	p.folder, _ = os.Getwd() // One that was removed counts as another.
 	header := regexp.MustCompile(`^goroutine (\d+) `)
 	ownFrame := regexp.MustCompile(`(?m)^(?:created by )?((?:main|` + regexp.QuoteMeta(w.state.PkgPath()) +

@@ -84,6 +84,24 @@ func TestASkippedFieldInsideTheStateIsRefused(t *testing.T) {
 	}
 }
 
+func TestAStructIsCheckedInTheFirstCheckpointThatHasIt(t *testing.T) {
+	type customer struct {
+		Name string
+		seen map[string]struct{}
+	}
+	type club struct{ Customers []customer }
+	w, s := New(reflect.TypeFor[*club](), false, nil), &club{}
+	check := func() error {
+		b, _ := json.Marshal(s)
+		return w.Check(s, b)
+	}
+	for range 5 {
+		wantError(t, check(), "")
+	}
+	s.Customers = []customer{{"Ann", map[string]struct{}{"tea": {}}}}
+	wantError(t, check(), "field seen of customer")
+}
+
 func (*shop) restock(until <-chan struct{}) { <-until }
 
 func TestWhatAnActorDoesToItsProcessIsRefused(t *testing.T) {
@@ -94,7 +112,9 @@ func TestWhatAnActorDoesToItsProcessIsRefused(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			w := New(reflect.TypeFor[*shop](), true, load)
-			wantError(t, w.Check(&shop{}, nil), "")
+			for range 5 {
+				wantError(t, w.Check(&shop{}, nil), "")
+			}
 			change(t)
 			for range 2 {
 				wantError(t, w.Check(&shop{}, nil), want)

@@ -135,6 +135,34 @@ def test_a_logger_writes_to_its_file_after_a_crash(session, tmp_path):
     assert steps_around_a_crash(Auditor) == [1, 2, 3, 4]
 
 
+def test_a_change_through_another_name_outlasts_a_crash(session):
+    rows = [{"count": 0} for _ in range(100_000)]
+
+    class Counter:
+        steps = 0
+
+        def step(self):
+            self.steps += 1
+            for row in rows[-2:]:
+                row["count"] += self.steps - 1  # The first call changes nothing.
+            return rows[-1]["count"]
+
+    assert steps_around_a_crash(Counter) == [0, 1, 3, 6]
+
+
+def test_a_level_that_a_later_call_sets_outlasts_a_crash(session):
+    class Talker:
+        steps = 0
+
+        def step(self):
+            self.steps += 1
+            if self.steps == 2:
+                logging.getLogger("talker").setLevel(5)
+            return logging.getLogger("talker").level
+
+    assert steps_around_a_crash(Talker) == [0, 5, 5, 5]
+
+
 def test_a_class_with_setstate_rebuilds_the_rest(session, tmp_path):
     class Journal:
         def __init__(self):

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import dis
 import enum
 import functools
 import importlib
@@ -25,10 +24,10 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from importlib.machinery import SourceFileLoader
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own, with_inner
+from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
 from raygo._env import _search
 from raygo._objects._reducers import names_in
 from raygo._objects._values import SCALARS
@@ -37,7 +36,6 @@ from raygo._protocol._dicts import DICTS
 _MAX_STEPS = 20_000  # of one walk. It goes by breadth, so it leaves out what is farthest from the class.
 _MAX_ITEMS = 64  # of a container in which code and markers are looked for
 _RESTORERS = ("__setstate__", "__reduce__", "__reduce_ex__")
-_WRITES = ("STORE_SUBSCR", "STORE_SLICE", "STORE_ATTR", "DELETE_SUBSCR", "STORE_GLOBAL")
 
 # The user's modules that the running import has executed so far.
 _importing: contextvars.ContextVar[list[ModuleType] | None] = contextvars.ContextVar("raygo_importing", default=None)
@@ -78,7 +76,6 @@ class Code:
         self.labels: dict[int, str] = {}  # the same by id()
         # Every name of a global, an attribute or a module in the functions.
         self.words: set[str] = set()
-        self.written: set[str] = set()  # those of them that a statement may change: see `_written_in`
         self.reloaded = ""  # a module that has been executed twice
         self.lock = threading.RLock()  # Any thread may import a module.
         self._package = str(cls.__module__).partition(".")[0]
@@ -229,7 +226,6 @@ class Code:
         label = self._label(f"{function.__module__}.{function.__qualname__}", function)
         words = names_in(code)
         self.words |= words
-        self.written.update(*map(_written_in, with_inner(code)))
         self._add_names(self._globals(function.__globals__), words)
         attributes = self._scope(label, "function attribute", vars(function), vars(function).__setitem__)
         self._add_names(attributes, attributes.known)
@@ -298,19 +294,3 @@ def _is_variable(scope: Scope, name: str) -> bool:
     if issubclass(type(value), ModuleType) and (name in scope.known or scope.is_late):
         return False
     return is_attribute(name, value if scope.kind == "class attribute" else None)
-
-
-def _written_in(code: CodeType) -> set[str]:
-    """Return the names in statements such as `NAME = x`, `NAME[i].count += 1` and `NAME[i].append(x)`."""
-    if sys.version_info < (3, 11):  # Its instructions have no columns.
-        return set()
-    steps = list(dis.get_instructions(code))
-    writes = [
-        step
-        for before, step in itertools.pairwise(steps)
-        if step.opname in _WRITES or (step.opname == "POP_TOP" and before.opname.startswith("CALL"))
-    ]
-    starts = {step.positions[::2] for step in writes if step.positions}  # the line and the column
-    return {
-        each.argval for each in steps if each.positions and each.positions[::2] in starts and type(each.argval) is str
-    }

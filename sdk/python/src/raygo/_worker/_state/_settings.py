@@ -33,7 +33,6 @@ class _Setting(NamedTuple):
     write: Callable[[Any, Any], object] | None  # None if it cannot be kept
     kind: _Kind = _Kind.VALUE
     changes: Callable[[Any, Any], Any] = lambda first, now: now  # what to save
-    is_costly: bool = False  # only audits read it
     unset: Any = None  # stands for the first value, if the actor itself imports the module
 
 
@@ -127,7 +126,7 @@ _SETTINGS = {
     "the working folder": _Setting(
         "os", "chdir", lambda m: m.getcwd(), _enter, _Kind.EFFECT, lambda _, now: _folders.relative(now)
     ),
-    "the umask": _Setting("os", "umask", _umask, lambda m, mask: m.umask(mask), is_costly=True),
+    "the umask": _Setting("os", "umask", _umask, lambda m, mask: m.umask(mask)),
     "sys.path": _Setting("sys", "sys|addsitedir", lambda m: list(m.path), _add_entries, changes=_added_entries),
     "the recursion limit": _pair("sys", "getrecursionlimit", "setrecursionlimit"),
     "the timeout of sockets": _pair("socket", "getdefaulttimeout", "setdefaulttimeout"),
@@ -147,7 +146,6 @@ _SETTINGS = {
         _logging.write,
         _Kind.EFFECT,
         _logging.changes,
-        is_costly=True,
         unset={},
     ),
     "numpy.seterr": _Setting("numpy", "seterr", lambda m: m.geterr(), lambda m, how: m.seterr(**how)),
@@ -166,7 +164,7 @@ _SETTINGS = {
         "torch.distributed", "init_process_group", lambda m: m.is_initialized(), None, _Kind.EFFECT, unset=False
     ),
     "a signal handler": _Setting(
-        "signal", "SIG[A-Z12]+", lambda m: list(map(m.getsignal, m.Signals)), None, _Kind.EFFECT, is_costly=True
+        "signal", "SIG[A-Z12]+", lambda m: list(map(m.getsignal, m.Signals)), None, _Kind.EFFECT
     ),
     "an atexit handler": _Setting("atexit", "atexit", lambda m: m._ncallbacks(), None, _Kind.EFFECT),
     "sys.stdout or sys.stderr": _Setting("sys", "stdout|stderr", lambda m: (m.stdout, m.stderr), None, _Kind.EFFECT),
@@ -187,7 +185,7 @@ class Settings:
             is_named = _names(code.words, setting)
             if is_named or setting.kind is _Kind.GENERATOR:
                 self._watched[name] = setting
-            if is_named and not setting.is_costly:
+            if is_named:
                 self._quick.add(name)
             if is_named and setting.module not in sys.modules:
                 self._first[name] = setting.unset

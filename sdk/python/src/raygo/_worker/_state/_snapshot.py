@@ -1,8 +1,8 @@
 """Puts the parts of an actor's state together, and takes them apart at a restore.
 
-Every checkpoint takes a quick look for changes outside the instance. An *audit* looks at everything. It follows the
-constructor, the first call of each method, and whatever the quick look has noticed. Further ones get a fixed share of
-the time.
+Every checkpoint looks for changes outside the instance. An *audit* chooses the variables to save, and searches the
+instance and the process for what would be lost. It follows the constructor, the first call of each method, and any
+change of a variable. Further ones get a fixed share of the time.
 """
 
 from __future__ import annotations

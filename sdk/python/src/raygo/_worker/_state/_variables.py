@@ -17,9 +17,7 @@ from raygo._objects._values import SCALARS
 from raygo._worker._state import _fingerprint, _memory, _rebuild, _unsaved
 from raygo._worker._state._code import Code, Variable, shown
 
-# Every checkpoint looks into the values that the code writes to by name, and into so many bytes of the others. The
-# rest wait for an audit, unless their lengths change.
-_QUICK_BYTES = 2 << 10
+_SMALL_BYTES = 2 << 10
 _CONTAINERS = (dict, list, set, deque)
 
 
@@ -29,7 +27,6 @@ class _Watched:
     def __init__(self, variable: Variable, code: Code) -> None:
         self.variable = variable
         self.note(ABSENT if variable.is_new else variable.read(), code)
-        self.has_changed = False  # at any time, even if the actor has undone that
 
     def note(self, value: Any, code: Code) -> None:
         self.value = value
@@ -62,7 +59,7 @@ class Variables:
 
     def sharing_parts(self, fields: _unsaved.Fields) -> list[Any]:
         """Return the small values of which the instance has a part, such as an item or a view."""
-        small = [w.value for w in self._all() if w.fingerprint.size <= _QUICK_BYTES and _may_change(w.value)]
+        small = [w.value for w in self._all() if w.fingerprint.size <= _SMALL_BYTES and _may_change(w.value)]
         in_instance = _changing_parts(fields) if small else set()
         return [value for value in small if in_instance & _changing_parts(_unsaved.fields(value, self._code))]
 
@@ -75,14 +72,12 @@ class Variables:
                 _rebuild.set_fields(instance, {name: constants.get(pickle.dumps(value), value)})
 
     def seem_unchanged(self) -> bool:
-        """Say cheaply whether `kept` still holds."""
+        """Say whether `kept` still holds. Any name may lead to a value, so this looks into all that can change."""
         if not self._is_prepared or self._code.has_new_names():
             return False
         if self._readers and not all(map(operator.is_, [read() for read in self._readers], self._values)):
             return False
-        if self._containers and list(map(len, self._containers)) != self._lengths:
-            return False
-        return not self._looked_into or _fingerprint.of(self._looked_into, self._code) == self._fingerprint
+        return all(_fingerprint.of(each.value, self._code) == each.fingerprint for each in self._looked_into)
 
     def audit(self, in_instance: Container[int], can_pickle: Callable[[Any], bool]) -> None:
         """Bring `kept` up to date. A value that the instance has too must stay one object, so it is kept as well."""
@@ -97,9 +92,7 @@ class Variables:
         early = {id(w.variable.read()) for w in self._all() if not w.variable.is_late}
         for watched in self._all():
             variable, value = watched.variable, watched.variable.read()
-            is_changed = self._differs(watched, value)
-            watched.has_changed |= is_changed
-            if not is_changed and id(value) not in in_instance:
+            if not self._differs(watched, value) and id(value) not in in_instance:
                 unchanged.append(watched)
             elif variable.is_late and not (id(value) in early and value is watched.value):
                 self._refuse(
@@ -114,7 +107,7 @@ class Variables:
             else:
                 kept.append(variable)
         self.kept = kept
-        self._prepare_quick_look(unchanged)
+        self._prepare_look(unchanged)
 
     def _refuse(self, variable: Variable, why: str) -> None:
         _unsaved.refuse(self._code, f"the {variable.kind} {shown(variable.label)} {why}")
@@ -133,25 +126,10 @@ class Variables:
         owner = self._code.objects.get(variable.label.rpartition(".")[0])
         return isinstance(owner, type) and not self._code.is_intact(owner)
 
-    def _prepare_quick_look(self, unchanged: list[_Watched]) -> None:
-        def is_written(watched: _Watched) -> bool:
-            return watched.has_changed or watched.variable.label.rpartition(".")[2] in self._code.written
-
-        # A large project has thousands of late variables, and most are constants.
-        unchanged = [watched for watched in unchanged if not watched.variable.is_late or is_written(watched)]
+    def _prepare_look(self, unchanged: list[_Watched]) -> None:
         self._readers = [watched.variable.read for watched in unchanged]
         self._values = [watched.value for watched in unchanged]
-        self._containers = [value for value in self._values if issubclass(type(value), _CONTAINERS)]
-        self._lengths = list(map(len, self._containers))
-        self._looked_into = []
-        room = _QUICK_BYTES
-        for watched in filter(lambda each: _may_change(each.value), unchanged):
-            if is_written(watched):
-                self._looked_into.append(watched.value)
-            elif watched.fingerprint.size <= room:
-                room -= watched.fingerprint.size
-                self._looked_into.append(watched.value)
-        self._fingerprint = _fingerprint.of(self._looked_into, self._code)
+        self._looked_into = [watched for watched in unchanged if _may_change(watched.value)]
         self._is_prepared = True
 
 
@@ -183,7 +161,7 @@ def _is_constant(value: Any) -> bool:
 
 
 def _is_small_constant(value: Any) -> bool:
-    return _is_constant(value) and sys.getsizeof(value) <= _QUICK_BYTES
+    return _is_constant(value) and sys.getsizeof(value) <= _SMALL_BYTES
 
 
 def _changing_parts(fields: _unsaved.Fields) -> set[int]:
