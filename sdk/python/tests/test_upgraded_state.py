@@ -6,6 +6,8 @@ from typing import NamedTuple
 import pytest
 from peers import Cluster, write
 
+import raygo
+
 
 class Case(NamedTuple):
     """In all texts, $ stands for the case's number."""
@@ -42,6 +44,7 @@ CARRIED = [
     Case("UNSET$ = object()", "UNSET$", "kept is UNSET$", ("", ""), "True"),
     Case("FEE$ = {'flat': 16}", "FEE$['flat']", "kept, FEE$", ("16", "19"), "(16, {'flat': 19})"),
     Case("LOG$ = logging.getLogger('shop')", "LOG$", "kept is LOG$", ("", ""), "True"),
+    Case("HOME$ = pathlib.Path('shop')", "HOME$", "kept == HOME$", ("", ""), "True"),
 ]
 REFUSED = [
     Case("", "lambda p: p + 16", "kept(100)", ("16", "19"), "116", "self.kept (it has the f", "keep=['self.kept']"),
@@ -63,7 +66,7 @@ REFUSED = [
     Case("TIP$ = 1", "lambda: TIP$", "kept()", ("TIP", "BONUS"), "", "self.kept", "keep='kept'"),
 ]
 
-IMPORTS = "import enum, json, logging\nfrom collections import namedtuple\nfrom dataclasses import dataclass\n"
+IMPORTS = "import enum, json, logging, pathlib\nfrom collections import namedtuple\nfrom dataclasses import dataclass\n"
 ACTOR = """
 @raygo.remote(checkpoint=True, num_cpus=0, name="$", lifetime="detached", get_if_exists=True)
 class Shop$:
@@ -127,3 +130,21 @@ def test_an_upgrade_carries_the_state_or_is_refused_by_name(cases, in_modules, m
             assert plain[1] == old, case
         refusal, answer = cured or plain
         assert (bool(refusal), answer) == (not case.after, case.after or old), (case, refusal)
+
+
+def test_a_subclass_keeps_the_attributes_that_it_inherits(session):
+    class Shop:
+        orders = []
+
+        def order(self):
+            Shop.orders.append("tea")
+            return len(Shop.orders)
+
+    class LargerShop(Shop):
+        def greet(self):
+            return "hello"
+
+    shop = raygo.remote(checkpoint=True)(Shop).remote()
+    assert raygo.get(shop.order.remote()) == 1
+    shop = raygo.upgrade(shop, raygo.remote(LargerShop), keep=["orders"])
+    assert raygo.get(shop.order.remote()) == 2

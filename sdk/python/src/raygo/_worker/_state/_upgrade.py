@@ -138,12 +138,14 @@ class Upgrade:
         return value
 
     def _in_new_code(self, label: str) -> str:
-        """An upgrade may rename the actor's class."""
+        """An upgrade may rename the actor's class, or make it a base of the new one."""
         old = self._saved.actor
         prefix = f"{old.module}.{old.name}." if old else None
-        if prefix and label.startswith(prefix):
-            return f"{self._code.loaded[id(self._code.cls)]}.{label.removeprefix(prefix)}"
-        return label
+        if not prefix or not label.startswith(prefix):
+            return label
+        renamed = f"{self._code.loaded[id(self._code.cls)]}.{label.removeprefix(prefix)}"
+        known = self._code.objects.keys() | self._code.variables.keys()
+        return label if label in known and renamed not in known else renamed
 
     def _is_certain(self, label: str) -> bool:
         """Say whether a label means the same in both versions. An edit shifts the numbers of namesakes."""

@@ -59,7 +59,8 @@ class Variables:
 
     def sharing_parts(self, fields: _unsaved.Fields) -> list[Any]:
         """Return the small values of which the instance has a part, such as an item or a view."""
-        small = [w.value for w in self._all() if w.fingerprint.size <= _SMALL_BYTES and _may_change(w.value)]
+        values = (watched.value for watched in self._all() if watched.fingerprint.size <= _SMALL_BYTES)
+        small = [value for value in values if _may_change(value) and not is_value(value)]
         in_instance = _changing_parts(fields) if small else set()
         return [value for value in small if in_instance & _changing_parts(_unsaved.fields(value, self._code))]
 
