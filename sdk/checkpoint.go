@@ -337,6 +337,9 @@ func (w *worker) checkSavable(r *running) error {
 func (w *worker) sendCheckpoint(index uint32) error {
 	state, stored, err := w.checkpoint()
 	defer Release(stored)
+	if err != nil && index == shared.LastCheckpointIndex { // No call will fail with it, and the Yield ends the process.
+		fmt.Fprintf(os.Stderr, "raygo: error: %v; the actor restarts as after a crash\n", err)
+	}
 	state.Index = index
 	creation := w.actor.task
 	_ = w.s.out.now(ipc.AppendYield(nil, &ipc.Yield{Task: creation.id, Award: creation.award, Outcome: state}))
@@ -361,9 +364,7 @@ func (w *worker) saveAsAsked() {
 		w.s.mu.Lock()
 		a.saver.retired, w.queue = true, nil
 		w.s.mu.Unlock()
-		if err := w.sendCheckpoint(shared.LastCheckpointIndex); err != nil { // No further call will fail with it.
-			fmt.Fprintf(os.Stderr, "raygo: error: %v; the actor restarts as after a crash\n", err)
-		}
+		_ = w.sendCheckpoint(shared.LastCheckpointIndex) // It prints the error.
 	case a.saver.changed.Swap(false):
 		err = w.sendCheckpoint(shared.CheckpointIndex)
 		a.saver.noteOutcome(err)

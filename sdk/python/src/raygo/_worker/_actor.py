@@ -260,8 +260,6 @@ class Host:
         except Exception as error:
             if is_quiet:
                 saver.fail(str(error))
-            if is_quiet and last:  # No further call will fail with it.
-                print(f"raygo: error: {error}. The actor restarts as after a crash", file=sys.stderr, flush=True)
         finally:  # a method may cancel all tasks of its loop
             if last and is_quiet:
                 self._worker.until(self._is_done)

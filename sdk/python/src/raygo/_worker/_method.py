@@ -11,7 +11,7 @@ from typing import Any
 from raygo._objects import _errors, _reducers
 from raygo._objects._attempt import Attempt
 from raygo._protocol import _wire
-from raygo._worker._checkpoints import INDEX, Saver
+from raygo._worker._checkpoints import INDEX, LAST_INDEX, Saver
 from raygo._worker._task import Task
 from raygo.exceptions import TaskCancelledError
 
@@ -119,6 +119,8 @@ class Constructor(Call):
         try:
             outcome = saver.save(index, self._refs)
         except Exception as error:
+            if index == LAST_INDEX:  # No further call will fail with it, and the Yield has this process killed.
+                print(f"raygo: error: {error}. The actor restarts as after a crash", file=sys.stderr, flush=True)
             self._yield(self._unsaved(index, error))
             raise
         self._yield(outcome)
