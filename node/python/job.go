@@ -35,11 +35,6 @@ type Sandbox interface {
 	Say(text string)
 }
 
-// Room is the former name of Sandbox.
-//
-// Deprecated: use Sandbox.
-type Room = Sandbox
-
 // Command is a process to start.
 type Command struct {
 	// Args begin with the program, which is looked up on the process's own $PATH.
