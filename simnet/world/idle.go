@@ -130,7 +130,8 @@ func (r *run) countOutcome(status raygo.Status) {
 		delete(r.k.p.failures, key)
 	case raygo.StatusRetry:
 		r.k.p.failures[key]++
-		if retries := j.Program.Classes[r.task.Class].Options.MaxRetries; retries >= 0 && int(r.x.Attempt)+1 >= retries {
+		retries := j.Program.Classes[r.task.Class].Options.MaxRetries
+		if retries >= 0 && int(r.x.Attempt)+1 >= retries {
 			j.lastAttempts[r.i] = j.w.now
 		}
 	}

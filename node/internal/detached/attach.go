@@ -278,8 +278,8 @@ func (s *search) verdict() error {
 		"there is no job %s on this peer or on others that it knows of; see 'raygo list jobs'", s.id)
 }
 
-// seekJob looks for the owner of a job, first at the one that it knows, and asks it to open the job here. It returns nil if
-// the owner will. known is the job if it is open here already, or nil.
+// seekJob looks for the owner of a job, and asks it to open the job here. It returns nil if the owner will. known is
+// the job if it is open here already, or nil. Its last known owner is asked before all peers are.
 func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) error {
 	id := q.Job
 	s := &search{id: id, missing: map[string]bool{}}

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// maxRead is the size up to which an input counts by its content. A larger one counts by its files' sizes and times.
+	// maxRead is the size up to which an input counts by its content. A larger one counts by its files' sizes and
+	// times.
 	maxRead = 16 << 20
 	// maxFiles bounds the files and folders of one input.
 	maxFiles = 100_000

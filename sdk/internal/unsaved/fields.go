@@ -37,9 +37,10 @@ func (w *Watch) checkTypes(checkpoint []byte) error {
 			for _, f := range fields {
 				add(f.Type)
 			}
-			isEncoded := t == state && string(text) == "{}" || slices.ContainsFunc(fields, func(f reflect.StructField) bool {
-				return f.IsExported() && isNamed(text, &f)
-			})
+			isEncoded := t == state && string(text) == "{}" ||
+				slices.ContainsFunc(fields, func(f reflect.StructField) bool {
+					return f.IsExported() && isNamed(text, &f)
+				})
 			if !isEncoded {
 				continue
 			}
