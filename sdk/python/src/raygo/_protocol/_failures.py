@@ -17,7 +17,7 @@ from raygo.exceptions import RayError, RaySystemError, RayTaskError, TaskCancell
 _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
 _ACTOR, _INNER, _REASON, _OBJECT, _HOST = range(12, 17)
-_LACKS, _BEGUN = 30, 31  # see ipc.RefusalOf in Go
+_LACKS = 30  # see ipc.RefusalOf in Go
 _ACTOR_LABELS = 32  # only Python reads it
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
 ACTOR_DIED, ACTOR_UNAVAILABLE, NO_ACTOR, NAME_TAKEN = range(21, 25)
@@ -54,10 +54,9 @@ class _KilledWithGroup(exceptions.TaskPlacementGroupRemoved, exceptions.WorkerCr
 
 
 class Refusal(NamedTuple):
-    """Says that a task failed for want of something that other peers may have."""
+    """Says that a task could not begin for want of something that other peers may have."""
 
     error: BaseException
-    begun: bool  # the function was called
 
 
 class Origin(NamedTuple):
@@ -85,7 +84,6 @@ def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[st
         failure[_ACTOR_LABELS] = text(actor)
     if refusal:
         failure[_LACKS] = text(traceback.format_exception_only(refusal.error)[0].strip(), _MAX_REASON)
-        failure[_BEGUN] = refusal.begun
     body = _cbor.dumps(failure)
     return _wire.SIZED.pack(_wire.FAILED, code, len(body)) + body
 

@@ -485,9 +485,9 @@ class Task(Attempt):
     def _refusal(self, error: BaseException) -> _failures.Refusal | None:
         """Return a Refusal if the error may be this peer's alone, such as a missing module. Otherwise return None."""
         if self.unloadable:
-            return _failures.Refusal(self.unloadable, begun=False)
-        if isinstance(error, ImportError) and not isinstance(error, RayError):  # not that of a nested task
-            return _failures.Refusal(error, self.begun)
+            return _failures.Refusal(self.unloadable)
+        if not self.begun and isinstance(error, ImportError) and not isinstance(error, RayError):  # not another task's
+            return _failures.Refusal(error)
         return None
 
     def _pin_survivors(self) -> None:
