@@ -33,6 +33,7 @@ def of_class(cls: object) -> str:
     """Name the code of a class, with its bases and the functions and classes of its module that it uses.
 
     Comments, line numbers and the values of variables do not count, so each run of a program gives the same answer.
+    Change the length together with these rules: a stored actor's digest is compared only if it is as long.
     """
     import hashlib  # workers start faster without these
 
@@ -40,7 +41,7 @@ def of_class(cls: object) -> str:
     from raygo._calls._fingerprint import IncomparableError
 
     try:
-        return hashlib.sha256(CodeOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:24]
+        return hashlib.sha256(CodeOnly(lambda _ref: None, cls).whole(cls)).hexdigest()[:32]
     except IncomparableError:
         return ""
 
