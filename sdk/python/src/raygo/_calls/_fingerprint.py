@@ -40,7 +40,7 @@ _MANY_ITEMS = 128
 # A table of plain data is hashed at once. marshal copies it with each repetition of a part, and these bound that copy.
 _MAX_LEVELS, _MAX_REPEATS, _MAX_CHARACTERS = 8, 2, 16 << 20
 # The objects of these packages, and of these classes, serve a process. They have no bearing on a result.
-SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
+_SERVICES = frozenset("_thread asyncio concurrent logging loguru rich structlog threading tqdm".split())
 _SERVICE_CLASSES = ("multiprocessing.synchronize.", "os._Environ", "weakref.Weak", "_weakrefset.", "filelock.")
 # The classes of those packages that hold data, apart from exceptions.
 _DATA_CLASSES = tuple(
@@ -372,7 +372,7 @@ def _is_raygos(value: object, name: str) -> bool:
 
 def _is_service(value: Any) -> bool:
     cls = type(value)
-    if str(cls.__module__).partition(".")[0] in SERVICES:
+    if str(cls.__module__).partition(".")[0] in _SERVICES:
         return not (issubclass(cls, BaseException) or f"{cls.__module__}.{cls.__name__}".startswith(_DATA_CLASSES))
     if issubclass(cls, io.IOBase):  # a log, or the standard output
         return not value.closed and not value.readable()

@@ -33,16 +33,15 @@ WRAPPED: dict[type, tuple[str, ...]] = {
 
 
 class Uses(NamedTuple):
-    """What some code refers to, with the code inside it."""
+    """The globals that some code refers to, with the code inside it."""
 
-    # Each global that is read, with the attributes that are taken from it at once: ("config", "RATE").
-    chains: list[tuple[str, ...]]
-    assigned: set[str]  # globals
+    read: set[str]
+    assigned: set[str]
 
     @property
     def globals(self) -> set[str]:
         """Those that a pickle of the code's function takes along."""
-        return self.assigned.union(chain[0] for chain in self.chains)
+        return self.read | self.assigned
 
 
 def is_own(module: object, package: str = "") -> bool:
@@ -84,10 +83,6 @@ def fields_of(value: Any) -> dict[str, Any]:
     return fields
 
 
-def _instructions(code: CodeType) -> list[dis.Instruction]:
-    return [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
-
-
 def with_inner(code: CodeType) -> Iterator[CodeType]:
     """List some code and all the code inside it."""
     yield code
@@ -99,17 +94,14 @@ def with_inner(code: CodeType) -> Iterator[CodeType]:
 @functools.lru_cache(4096)
 def uses(code: CodeType) -> Uses:
     """Read from its instructions what some code refers to."""
-    chains, assigned = set(), set()
-    for steps in map(_instructions, with_inner(code)):
-        for index, step in enumerate(steps):
+    read, assigned = set(), set()
+    for each in with_inner(code):
+        for step in dis.get_instructions(each):
             if step.opname in ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_FROM_DICT_OR_GLOBALS"):
-                end = index + 1
-                while steps[end].opname in ("LOAD_ATTR", "LOAD_METHOD"):
-                    end += 1
-                chains.add(tuple(each.argval for each in steps[index:end]))
+                read.add(step.argval)
             elif step.opname == "STORE_GLOBAL":
                 assigned.add(step.argval)
-    return Uses(sorted(chains), assigned)
+    return Uses(read, assigned)
 
 
 def find_own(module: str) -> importlib.machinery.ModuleSpec | None:

@@ -107,7 +107,7 @@ def _assigns_global(code: CodeType) -> bool:
 
 
 def _reads(code: CodeType, name: str) -> bool:
-    return name in names_in(code) and any(chain[0] == name for chain in uses(code).chains)
+    return name in names_in(code) and name in uses(code).read
 
 
 def _warn(cls: type, readers: list[FunctionType], changed: set[str]) -> None:

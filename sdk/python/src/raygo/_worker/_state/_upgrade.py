@@ -256,7 +256,7 @@ def _has_path(outline: Outline) -> bool:
 
 def _check_globals(kept: Any, name: str) -> None:
     if type(kept) is FunctionType:
-        missing = {chain[0] for chain in uses(kept.__code__).chains} - kept.__globals__.keys() - vars(builtins).keys()
+        missing = uses(kept.__code__).read - kept.__globals__.keys() - vars(builtins).keys()
         if missing:
             raise MismatchError(f"cannot keep {name}, which reads {min(missing)}: the new code does not use that")
 
