@@ -163,6 +163,29 @@ def test_writes_temporary_files_and_the_reads_of_other_tasks_do_not_count(projec
     assert [project.run(script) for _ in range(2)] == [["work"], []]
 
 
+def test_what_libraries_read_in_the_home_need_not_be_declared(project):
+    script = """
+    import library, mimetypes, netrc, pathlib
+
+    @cached
+    def work():
+        ran("work")
+        mimetypes.init()
+        netrc.netrc()
+        library.read("~/.local/share/library/table")
+
+    raygo.get(work.remote())
+    """
+    library = "import os\nread = lambda name: open(os.path.expanduser(name)).read()"
+    files = {"home/.netrc": "", "home/.local/share/library/table": "", "home/table": ""}
+    write(project.folder, files | {"site-packages/library.py": library})
+    project.env |= {"HOME": str(project.folder / "home"), "PYTHONPATH": str(project.folder / "site-packages")}
+    assert [project.run(script) for _ in range(2)] == [["work"], []]
+    for read in 'library.read("~/table")', '(pathlib.Path.home() / ".netrc").read_text()':
+        project.run(script.replace("netrc.netrc()", read))
+        assert "which inputs does not list" in project.err
+
+
 def test_a_result_is_not_stored_under_files_that_it_was_not_made_from(project):
     script = """
     import functools

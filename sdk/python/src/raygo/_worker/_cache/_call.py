@@ -132,7 +132,7 @@ class Call:
 
     def _changed_in(self, conditions: _Conditions) -> str:
         """Name something that is no longer as the conditions say, or return ""."""
-        if conditions.packages not in ("", _packages()):
+        if conditions.packages and conditions.packages != _packages():
             return "Python or a package of its worker"
         for name, file, digest in conditions.modules:
             if not _modules.is_unchanged(name, file, digest):
@@ -208,7 +208,7 @@ class Call:
                     raise IncomparableError(f"{self._shown(path)} has changed since its worker read it")
 
     def _note_undeclared(self, use: _reads.Use, looks: list[Look]) -> None:
-        for path in use.read if self._promise.is_declared else ():
+        for path in use.to_declare if self._promise.is_declared else ():
             version = _reads.versions.get(path)
             if not _is_among(path, version, looks) and len(_undeclared) < _reads.MAX_FILES:
                 _undeclared[path] = version

@@ -38,6 +38,7 @@ class Use:
 
     def __init__(self) -> None:
         self.read: set[str] = set()  # without those that it had written first
+        self.to_declare: set[str] = set()  # those of `read` that are not a library's own: see `_is_to_declare`
         self.written: set[str] = set()
         self.listed: set[str] = set()
         self.unpickled: set[tuple[str, str]] = set()  # the classes and functions that pickles have named
@@ -76,6 +77,7 @@ def watching() -> Iterator[Use]:
         yield _use
     finally:
         outer.read |= _use.read
+        outer.to_declare |= _use.to_declare
         outer.unpickled |= _use.unpickled
         _use, _is_watching = outer, was_watching
 
@@ -140,15 +142,17 @@ def _note(event: str, args: tuple[Any, ...], frame: FrameType | None) -> None:
     elif is_listing:
         _add(use.listed, path)
     else:
-        _note_read(use, path)
+        _note_read(use, path, frame)
 
 
-def _note_read(use: Use, path: str) -> None:
+def _note_read(use: Use, path: str, frame: FrameType | None) -> None:
     if path not in use.written and (now := version(path)):
         if len(versions) >= MAX_FILES:
             versions.pop(next(iter(versions)), None)
         versions[path] = now
         _add(use.read, path)
+        if _is_to_declare(path, frame):
+            _add(use.to_declare, path)
 
 
 def _note_module(code: Any) -> None:
@@ -176,6 +180,21 @@ def _is_for_user(path: str, frame: FrameType | None) -> bool:
     if module.startswith("raygo.") and module != _CALLER:
         return False
     return not path.startswith(_of_libraries()) or _own_code.is_own(module)
+
+
+def _is_to_declare(path: str, frame: FrameType | None) -> bool:
+    """Say whether `inputs` must list a file that the code in a frame opens.
+
+    Libraries, the standard one too, read their own files in the system's folders, in Python's and in the hidden ones of
+    the home. A file there is the user's only if the job works in its folder, or if the user's code opens it itself.
+    """
+    here = f"{os.getcwd()}/"
+    starts = (*_SYSTEM, f"{sys.prefix}/", f"{sys.base_prefix}/", os.path.expanduser("~/."))
+    if not any(path.startswith(start) and not (path.startswith(here) and here.startswith(start)) for start in starts):
+        return True
+    while frame and str(frame.f_globals.get("__name__")).partition(".")[0] == "pathlib":
+        frame = frame.f_back
+    return frame is not None and _own_code.is_own(frame.f_globals.get("__name__"))
 
 
 @functools.lru_cache(1024)
