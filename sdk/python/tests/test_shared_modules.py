@@ -144,6 +144,16 @@ def test_a_cached_function_declares_what_the_import_has_read(peer, tmp_path):
     assert "weights, which inputs does not list" in drive(peer, tmp_path, module, script.replace("INPUT", "")).stderr
 
 
+def test_cached_functions_share_one_import_but_no_worker(peer, tmp_path):
+    script = """
+    first = raygo.remote(memoize="v1", inputs=["a"])(lambda: evaluate("LOADER, os.getpid()"))
+    second = raygo.remote(memoize="v1", inputs=["b"])(lambda: evaluate("LOADER, os.getpid()"))
+    loaders, workers = zip(raygo.get(first.remote()), raygo.get(second.remote()))
+    assert (len(set(loaders)), len(set(workers))) == (1, 2)
+    """
+    drive(peer, tmp_path, "", script)
+
+
 def test_a_descriptor_that_the_peer_has_inherited_is_no_obstacle(tmp_path, monkeypatch):
     with Cluster() as cluster, open(tmp_path / "lock", "w") as lock:
         descriptor = fcntl.fcntl(lock, fcntl.F_DUPFD, 100)

@@ -41,7 +41,7 @@ from typing import Any, NoReturn
 
 from raygo._calls import _job
 from raygo._env import _heavy, _imports, _parent, _runtime_env, _search, _threads
-from raygo._objects import _session
+from raygo._objects import _cached, _session
 from raygo._platform import _linux
 from raygo._worker import _streams, _title
 
@@ -57,6 +57,8 @@ def serve(start_file: str, start: Mapping[str, Any], packages: Sequence[str]) ->
     _title.Title().show("raygo template")
     _check_start()
     importlib.import_module("raygo._worker._actor")
+    if _cached.VARIABLE in os.environ:
+        importlib.import_module("raygo._worker._cache._call")
     packages = list(itertools.takewhile(_heavy.may_share, packages))
     shared = None
     if _runtime_env.SHARED_MODULES in os.environ:
