@@ -1,9 +1,11 @@
 """Awaits and futures neither wait for each other nor keep their values."""
 
 import asyncio
+import concurrent.futures
 import gc
 import weakref
 
+import pytest
 from waiting import DEADLINE, eventually
 
 import raygo
@@ -44,3 +46,22 @@ def test_an_awaited_value_is_freed_without_the_collector(session):
         eventually(lambda: value() is None)
     finally:
         gc.enable()
+
+
+@pytest.mark.parametrize(
+    "wait",
+    [
+        lambda future: future.result(),
+        lambda future: future.exception(),
+        lambda future: concurrent.futures.wait([concurrent.futures.Future(), future], return_when="FIRST_COMPLETED"),
+        lambda future: list(concurrent.futures.as_completed([future])),
+    ],
+)
+def test_a_task_that_waits_for_a_future_lends_its_cpus(session, wait):
+    @raygo.remote(num_cpus=4)
+    def outer():
+        future = raygo.remote(abs).options(num_cpus=4).remote(-1).future()
+        wait(future)
+        return future.result(0)
+
+    assert raygo.get(outer.remote(), timeout=100) == 1

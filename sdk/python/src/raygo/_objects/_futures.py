@@ -148,9 +148,9 @@ class FutureSession(Session):
 
     def future(self, ref: ObjectRef[T]) -> Future[T]:
         """Make a future that gets the ref's value or error."""
-        from concurrent.futures import Future  # workers start faster without it
+        from raygo._objects._lending import LendingFuture  # workers start faster without it
 
-        future: Future[T] = Future()
+        future: Future[T] = LendingFuture()
         self.complete(ref, future)
         return future
 

@@ -134,6 +134,8 @@ class ObjectRef(Generic[T]):
     def future(self) -> Future[T]:
         """Return a `concurrent.futures.Future` of the value. Cancelling it leaves the task running.
 
+        A task that waits for it lends its CPU, as in `get`.
+
         >>> raygo.put("done").future().result()
         'done'
         """

@@ -17,6 +17,7 @@ from typing import Any, ParamSpec, TypeVar
 from raygo._calls._api import cancel, get, put
 from raygo._calls._cluster import cluster_resources
 from raygo._objects import _session, _withdraw
+from raygo._objects._lending import LendingFuture, blocked
 from raygo._objects._refs import ObjectRef
 from raygo._protocol._connection import FORKED
 from raygo.exceptions import RayError, RayTaskError, TaskCancelledError, _combined
@@ -31,12 +32,6 @@ _AHEAD = 8
 
 # In a worker: the initializer that has run here. Such a worker serves one executor only.
 _initializer: Callable[..., object] | None = None
-
-
-def blocked() -> contextlib.AbstractContextManager[None]:
-    """Lends out the CPU of the task that runs here, if there is one."""
-    session = _session.active()
-    return session.blocked() if session else contextlib.nullcontext()
 
 
 def cluster_cpus() -> int:
@@ -99,7 +94,7 @@ def _as_raised(error: BaseException) -> BaseException:
     return raised
 
 
-class Future(concurrent.futures.Future[T]):
+class Future(LendingFuture[T]):
     """A future that can be cancelled until its task starts, and lends the CPU of a task that waits for it.
 
     Calls are submitted ahead, and most then wait in the cluster. So the base class never learns that one runs.
@@ -157,16 +152,6 @@ class Future(concurrent.futures.Future[T]):
     def _end_cancelled(self) -> None:
         super().cancel()
         self.set_running_or_notify_cancel()
-
-    def result(self, timeout: float | None = None) -> T:
-        self.exception(timeout)
-        return super().result()
-
-    def exception(self, timeout: float | None = None) -> BaseException | None:
-        if self.done():
-            return super().exception()
-        with blocked():
-            return super().exception(timeout)
 
 
 @dataclass

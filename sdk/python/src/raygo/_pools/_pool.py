@@ -13,7 +13,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Generic, TypeVar
 
 from raygo._objects._errors import Packer
-from raygo._pools._executor import Each, Executor, Future, blocked, chunks, cluster_cpus
+from raygo._objects._lending import blocked
+from raygo._pools._executor import Each, Executor, Future, chunks, cluster_cpus
 from raygo.exceptions import TaskCancelledError
 
 T = TypeVar("T")

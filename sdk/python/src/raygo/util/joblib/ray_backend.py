@@ -17,8 +17,9 @@ from typing import Any, NamedTuple
 from joblib.parallel import AutoBatchingMixin, ParallelBackendBase
 
 import raygo
+from raygo._objects._lending import blocked
 from raygo._objects._values import Pickler
-from raygo._pools._executor import Executor, blocked, cluster_cpus
+from raygo._pools._executor import Executor, cluster_cpus
 from raygo.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 # Arrays above max_nbytes are shared and read-only, as with joblib's own processes. Smaller
