@@ -20,7 +20,7 @@ func (o *Owner) refusesChangedItem(peer string, m *msg.Yielded) bool {
 	if first == 0 || first == m.Digest {
 		return false
 	}
-	if m.Lenient {
+	if m.Lenient { // from the Python SDK in a job that 0.7.0 has stored
 		o.warnOnce(&o.warnedChangedItems, "generator %s ran again and yielded other items than before, so its "+
 			"reader gets parts of both runs, and may miss or repeat items. Yield the same items in the same order, or "+
 			"set allow_changed_items=True if the difference is harmless", t.Class().Function)
@@ -28,8 +28,9 @@ func (o *Owner) refusesChangedItem(peer string, m *msg.Yielded) bool {
 	}
 	if !t.Settled {
 		o.task(t).abort(raygo.Fail(raygo.CodeApp, "it ran again, and its first %d items differ from those that it had "+
-			"yielded, so its reader could miss or repeat items. Yield the same items in the same order (a map has "+
-			"none), or add the option raygo.AllowChangedItems() if the difference is harmless", m.Outcome.Index+1))
+			"yielded, so its reader could miss or repeat items. Yield the same items in the same order (a set or a "+
+			"Go map has none). If the difference is harmless, set allow_changed_items=True, or "+
+			"raygo.AllowChangedItems() in Go", m.Outcome.Index+1))
 	}
 	// As an entry, the item could pass for the bytes of a lost one of its size.
 	id := m.Task.Object(m.Outcome.Index)

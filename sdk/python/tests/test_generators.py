@@ -1,10 +1,10 @@
 import asyncio
-import contextlib
 import io
 import itertools
 import os
 import sys
 
+import numpy as np
 import pytest
 from waiting import attempt, eventually
 
@@ -73,32 +73,44 @@ def test_a_retry_gives_each_item_once():
     assert [raygo.get(ref) for ref in crashes.remote()] == list(range(300))
 
 
-WARNING = "yielded other items than before"
-
-
 def _rerun(first, later, **options):
-    """Read a generator that fails after the items `first`, and then yields `later`. Return whether raygo warned."""
+    """Read a generator that fails after the items `first`, and then yields `later`. Return how many there are."""
 
-    @raygo.remote(retry_exceptions=True, **options)
+    @raygo.remote(retry_exceptions=True, max_calls=1, **options)
     def twice():
         yield from later() if attempt() else first()
         if not attempt():
             raise ValueError("the first attempt fails")
 
-    stderr = io.StringIO()
-    with contextlib.redirect_stderr(stderr):
-        assert len([raygo.get(ref) for ref in twice.remote()]) == 2
-        raygo.get(raygo.remote(lambda: print("the end", file=sys.stderr)).remote())
-        eventually(lambda: "the end" in stderr.getvalue())
-    return WARNING in stderr.getvalue()
+    return len([raygo.get(ref) for ref in twice.remote()])
 
 
-@pytest.mark.needs_driver("it reads the driver's output")
-def test_a_retry_with_other_items_warns_once():
-    assert not _rerun(lambda: [{"a": 1, "b": 2}, [raygo.put(1)]], lambda: [{"b": 2, "a": 1}, [raygo.put(1)]])
-    assert not _rerun(lambda: [1, 2], lambda: [2, 1], allow_changed_items=True)
-    assert _rerun(lambda: [1, 2], lambda: [2, 1])
-    assert not _rerun(lambda: [1, 2], lambda: [2, 1])
+@pytest.mark.parametrize(
+    ("first", "later"),
+    [([1, 2], [2, 1]), ([1, 2], [1]), ([{"a": 1}], [{"a": 2}]), ([np.array([1, 2])], [np.array([2, 1])])],
+)
+def test_a_retry_with_other_items_fails(first, later):
+    with pytest.raises(raygo.exceptions.RayError, match="allow_changed_items=True"):
+        _rerun(lambda: first, lambda: later)
+    assert _rerun(lambda: first, lambda: later, allow_changed_items=True) == len(first)
+
+
+def test_a_retry_with_equal_items_goes_on():
+    def items(**ordered):
+        return [ordered, [raygo.put(1)], set("abcdefgh"), np.arange(1 << 16)]
+
+    assert _rerun(lambda: items(a=1, b=2), lambda: items(b=2, a=1)) == 4
+
+
+def test_a_retry_compares_tensors_by_their_values():
+    torch = pytest.importorskip("torch")
+
+    def batches(start):
+        return lambda: [{"x": torch.arange(start, start + 9.0)}, torch.ones(99_999).bfloat16(), torch.zeros(0)]
+
+    assert _rerun(batches(0), batches(0)) == 3
+    with pytest.raises(raygo.exceptions.RayError, match="allow_changed_items=True"):
+        _rerun(batches(0), batches(1))
 
 
 @pytest.mark.needs_driver("it reads the driver's output")

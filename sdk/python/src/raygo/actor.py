@@ -366,7 +366,7 @@ def method(function: Any = None, /, *, read_only: bool = False, **options: Any) 
         timeout: Seconds from the call until `get` raises TaskTimeoutError. The call is cancelled then.
         name: The call's name in logs and lists. Only for `options`.
         enable_task_events: False keeps the calls out of lists and timelines.
-        allow_changed_items: True gives no warning if a generator yields other items when it runs again.
+        allow_changed_items: True lets a generator yield other items when it runs again. By default that fails it.
         _generator_backpressure_num_objects: How many items a generator may run ahead; by default there is no limit.
     """
 

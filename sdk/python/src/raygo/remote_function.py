@@ -240,7 +240,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         fallback_strategy: A list of {"label_selector": ...} to try if no peer meets the first.
         accelerator_type: The value that the peer's label ray.io/accelerator-type must have.
         runtime_env: Variables, files and packages of its worker: see `raygo.runtime_env`.
-        allow_changed_items: True gives no warning if a generator yields other items when it runs again.
+        allow_changed_items: True lets a generator yield other items when it runs again. By default that fails it.
         _generator_backpressure_num_objects: How many items a generator may run ahead; -1 for no limit.
 
     Raises:

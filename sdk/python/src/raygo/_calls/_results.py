@@ -15,7 +15,6 @@ _WAYS_OUT = 'return a list, or have a remote function yield the items with num_r
 # A hook that `_libraries` sets once one of Ray's libraries is loaded. It is given a generator. If that expects `yield`
 # to return something, the hook returns a function that makes the reply from the seconds that storing the item took.
 # Otherwise it returns None.
-# function that makes this of the seconds that storing the item took.
 reply_for: Callable[[object], Callable[[float], object] | None] | None = None
 
 
@@ -38,6 +37,11 @@ def items_of(result: Any) -> Generator[Any, None, None]:
                     task.cancel()
                 loop.run_until_complete(asyncio.wait(unfinished))
             loop.run_until_complete(loop.shutdown_asyncgens())
+
+
+def is_of_data(result: Any) -> bool:
+    """Say whether a generator is one of Ray Data's own."""
+    return reply_for is not None and reply_for(result) is not None
 
 
 def replying(result: Any, seconds: Callable[[], float]) -> Generator[Any, None, None]:

@@ -1,16 +1,22 @@
 """The digest by which a job's owner notices that a generator yields other items when it runs again.
 
-See sdk/ipc/digest.go. A difference only gives a warning, so the digest prefers missing one to inventing one.
+See sdk/ipc/digest.go. A difference fails the task, so the digest leaves out what differs between equal items.
 """
 
 from __future__ import annotations
 
+import io
+import pickle
 import struct
+import sys
+from collections.abc import Iterable
+from types import FunctionType
+from typing import Any
 from zlib import adler32, crc32
 
 from raygo._objects._values import SCALARS, Encoded
 
-_TRAILER = struct.Struct("<QB")  # the digest, and that a difference is no error
+_TRAILER = struct.Struct("<QB")  # the digest, and whether a difference is tolerated
 _MASK = (1 << 64) - 1
 _MULTIPLIER = 0x9E3779B97F4A7C15
 _ADLER_MODULUS = 65521
@@ -20,24 +26,57 @@ _END = 8 << 10
 
 def extend(digest: int, item: object, encoded: Encoded) -> int:
     """Return the digest of the items so far and one more. That of no items is 0."""
-    _, parts, size, refs = encoded
+    _, parts, _, refs = encoded
     if refs:  # their IDs differ in each attempt
         own = len(refs)
     elif type(item) in SCALARS:
-        data = parts[0]
-        own = crc32(data) if size <= 2 * _END else crc32(data[-_END:], crc32(data[:_END], size))
+        own = _of_ends(parts[0])
+    elif "torch" in sys.modules and any(type(part) is bytes and b"torch.storage" in part for part in parts):
+        own = _of_tensors(item)
     else:
-        # Equal sets and dicts may be pickled in any order. The low half of an Adler-32 is the sum of the bytes.
-        own = 0
-        for part in parts:
-            if isinstance(part, memoryview) and len(part) > 2 * _END:
-                own += adler32(part[-_END:], adler32(part[:_END], 0)) & 0xFFFF
-            else:
-                own += adler32(part, 0) & 0xFFFF
-        own %= _ADLER_MODULUS
+        own = _of_pickle(parts)
     return (digest + own + 1) * _MULTIPLIER & _MASK
 
 
 def trailer(digest: int) -> bytes:
     """Return the end of a Yield frame."""
-    return _TRAILER.pack(digest or 1, True)
+    return _TRAILER.pack(digest or 1, False)
+
+
+def _of_ends(data: bytes | memoryview) -> int:
+    return crc32(data) if len(data) <= 2 * _END else crc32(data[-_END:], crc32(data[:_END], len(data)))
+
+
+def _of_pickle(parts: Iterable[bytes | memoryview]) -> int:
+    """Digest a pickle and its buffers. Equal sets and dicts may be pickled in any order, so this is a sum."""
+    of_buffers = of_bytes = 0
+    for part in parts:
+        if isinstance(part, memoryview):
+            of_buffers += _of_ends(part)
+        else:
+            of_bytes += adler32(part, 0) & 0xFFFF  # The low half of an Adler-32 is the sum of the bytes.
+    return of_buffers + of_bytes % _ADLER_MODULUS
+
+
+class _TensorPickler(pickle.Pickler):
+    """Pickles a tensor's storage as its digest. torch's own pickle has the address of the storage."""
+
+    def persistent_id(self, value: Any) -> Any:
+        torch = sys.modules["torch"]
+        if isinstance(value, (type, FunctionType)):  # those of a script cannot be pickled by name
+            return value.__qualname__
+        if not torch.is_storage(value):
+            return None
+        storage = getattr(value, "_untyped_storage", value)
+        data = torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
+        return crc32(bytes(data[:_END].tolist() + data[_END:][-_END:].tolist()), len(data))
+
+
+def _of_tensors(item: object) -> int:
+    file = io.BytesIO()
+    buffers: list[pickle.PickleBuffer] = []
+    try:
+        _TensorPickler(file, 5, buffer_callback=buffers.append).dump(item)
+    except Exception:  # only raygo's own pickler can send it, so it is not compared
+        return 0
+    return _of_pickle([file.getvalue(), *(buffer.raw() for buffer in buffers)])

@@ -15,7 +15,7 @@ from time import monotonic_ns
 from typing import Any
 
 from raygo._calls import _notices, _trace
-from raygo._calls._results import LAZY, replying, results_of
+from raygo._calls._results import LAZY, is_of_data, replying, results_of
 from raygo._env import _imports, _runtime_env
 from raygo._objects import _cached, _errors, _pieces, _store, _values
 from raygo._objects._attempt import Attempt, Definition, Function
@@ -369,6 +369,8 @@ class Task(Attempt):
 
     def _stream(self, result: Any) -> None:
         self._begin_stream()
+        if is_of_data(result):  # Its items have timings.
+            self._digest = None
         took = 0
         with contextlib.closing(replying(result, lambda: took / 1e9)) as items:
             for item in items:
