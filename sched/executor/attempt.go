@@ -293,6 +293,7 @@ func (x *Executor) result(e *msg.Result) {
 		ran = a.ran(e.Run)
 		a.class.measure(ran)
 		a.noteFootprint()
+		w.keepDevices(a)
 	}
 	w.detach(a)
 	switch {

@@ -30,6 +30,9 @@ func (x *Executor) checkLedger() error {
 		if a := w.holder(); a != nil {
 			noteHeld(a.slot)
 		}
+		if w.lastSlot.held() {
+			noteHeld(w.lastSlot)
+		}
 	}
 	for _, b := range x.bundles {
 		noteHeld(b.slot)
@@ -131,7 +134,7 @@ func (cl *Class) CheckBusy(from msg.Backlog) error {
 		return nil
 	}
 	if cl.yields(next, false) || cl.delaysChild(next) || cl.keptForPaused(next) ||
-		cl.pilesUp(next) || cl.exceedsMemory(cl.hasSlot()) {
+		cl.pilesUp(next) || cl.exceedsMemory(cl.hasSlot()) || x.hasManyStopping() {
 		return nil
 	}
 	if x.count(func(w *worker) bool { return w.state != stopping }) < x.cfg.MaxWorkers ||

@@ -114,8 +114,8 @@ func (j *Job) SetOwner(owner string) {
 	}
 }
 
-// End drops the job's attempts without a report and stops its workers. Tasks have a moment to clean
-// up, unless force is set. A second End with force cuts that moment short.
+// End drops the job's attempts without a report and stops its workers. Those that have had a task get
+// a moment to clean up, unless force is set. A second End with force cuts that moment short.
 func (j *Job) End(reason string, force bool) {
 	if j.ended && (j.endedByForce || !force) {
 		return
@@ -137,7 +137,10 @@ func (j *Job) End(reason string, force bool) {
 	for w := range j.x.allWorkers {
 		switch {
 		case w.job != j:
-		case force || !w.executes():
+		case force:
+			w.stop(true)
+		case w.state == stopping: // One that retires keeps its time.
+		case w.calls == 0:
 			w.stop(true)
 		default:
 			w.leaveClass()

@@ -27,7 +27,7 @@ func (x *Executor) killIdle(e *msg.KillForMemory) (enough bool) {
 		for _, w := range spare {
 			if freed <= e.Over && x.host.HoldsRefs(w.proc) == holdsRefs {
 				freed += e.Used[w.id]
-				w.stop(true)
+				w.stop(!e.ParkedOnly) // Without a shortage it has time to end in order.
 			}
 		}
 	}

@@ -76,6 +76,9 @@ type worker struct {
 	calls    int
 	maxCalls int
 
+	// lastSlot is what its last task has held, if the worker retires with devices: see keepDevices.
+	lastSlot reservation
+
 	// noAhead says that the current task has turned out to be long, or has blocked, so no more are
 	// sent ahead. recalled says that the worker was asked to return those that it has. Both are
 	// cleared when the next task begins.
@@ -199,6 +202,9 @@ func (x *Executor) canStartWorker(depth int32) bool {
 			deepest = max(deepest, w.bound.Depth)
 		}
 	}
+	if x.hasManyStopping() {
+		return false
+	}
 	if live < x.cfg.MaxWorkers {
 		return true
 	}
@@ -207,6 +213,11 @@ func (x *Executor) canStartWorker(depth int32) bool {
 		return true
 	}
 	return depth > deepest || stuck && len(x.resume) == 0
+}
+
+// hasManyStopping bounds the workers that take their time to end. No other starts meanwhile.
+func (x *Executor) hasManyStopping() bool {
+	return x.count(func(w *worker) bool { return w.state == stopping }) > x.cfg.MaxWorkers
 }
 
 func (cl *Class) startWorker(devices workerDevices) *worker {
@@ -249,7 +260,7 @@ func (w *worker) next() {
 	if len(w.queue) > 0 || w.state == stopping {
 		return
 	}
-	if w.maxCalls > 0 && w.calls >= w.maxCalls {
+	if w.isUsedUp() {
 		w.stop(false)
 		return
 	}
@@ -264,6 +275,17 @@ func (w *worker) next() {
 	if !w.idleTimed {
 		w.idleTimed = true
 		x.step.After(min(idleOverLimit, x.idleLimit()), w.idleDue)
+	}
+}
+
+func (w *worker) isUsedUp() bool { return w.maxCalls > 0 && w.calls >= w.maxCalls }
+
+// keepDevices takes over the slot of a worker's last task, without its CPU. The memory of a device is free only when
+// the process has ended, and that may wait for threads which the task has left.
+func (w *worker) keepDevices(last *attempt) {
+	if w.isUsedUp() && len(w.queue) == 1 && len(last.slot.devices) > 0 {
+		w.lastSlot = last.slot.move()
+		w.lastSlot.lend()
 	}
 }
 
@@ -352,6 +374,7 @@ func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
 // forget drops the record of a worker whose process has ended.
 func (w *worker) forget() {
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
+	w.lastSlot.release()
 	delete(w.x.workers, w.id)
 	delete(w.x.byProc, w.proc)
 	w.x.order = without(w.x.order, w)

@@ -119,7 +119,7 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 		script.interrupt()
 	case w.process == nil: // It is still starting, and run will kill it.
 		w.doomed = true
-	case e.Over != "" && w.proc != nil && pool.Launcher != nil: // The job has ended: its task may clean up.
+	case e.Over != "" && w.proc != nil && pool.Launcher != nil: // The job has ended: the worker may clean up.
 		w.cleansUp = true
 		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
 		w.proc.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
@@ -129,8 +129,9 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 		w.proc.MarkKilled()
 		w.process.Kill()
 	default:
+		w.cleansUp = true
 		w.proc.Signal(ipc.TypeShutdown)
-		w.killAfter(stopGrace)
+		w.killAfter(raygo.ActorShutdown)
 	}
 }
 

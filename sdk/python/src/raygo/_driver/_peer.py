@@ -13,7 +13,7 @@ import tempfile
 from collections.abc import Mapping, Sequence
 
 _START = 60.0  # seconds that a peer may take to serve
-_STOP = 10.0  # and to end
+_STOP = 40.0  # and to end, which includes the 30 that a retiring worker has
 
 
 def find_binary(name: str) -> str:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import gc
 import inspect
 import os
 import signal
@@ -22,7 +21,7 @@ from raygo._calls import _interface
 from raygo._objects._session import Session
 from raygo._platform import _native
 from raygo._protocol import _failures, _wire
-from raygo._worker import _process
+from raygo._worker import _exit, _process
 from raygo._worker._checkpoints import ASK, ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
@@ -466,7 +465,7 @@ class Host:
             return
         if exit.code is not None and not isinstance(exit.code, int):
             print(exit.code, file=sys.stderr)
-        _process.run_exit_handlers()
+        _exit.run_handlers()
         self._crash(exit.code if isinstance(exit.code, int) else int(exit.code is not None))
 
     def terminate(self) -> bool:
@@ -504,13 +503,15 @@ class Host:
                 self._loop.run(pending)
         except BaseException as error:
             print(f"__ray_shutdown__ failed:\n{_failures.traceback_of(error)}", end="", file=sys.stderr)
-        _process.run_exit_handlers()
+        _exit.run_handlers()
+        _exit.close_files(self._drop)
+
+    def _drop(self) -> None:
+        """Let go of the instance, so that its finalizers can run."""
         self._instance = None
         if self.saver:
             self.saver.instance = None
-        self._functions.by_signature.clear()  # they are bound to it
-        self._functions.redefined.clear()
-        gc.collect()  # closes the files that it has left open
+        self._functions.clear()  # they are bound to it
 
 
 async def _instantiate(cls: Any, args: Any, kwargs: Any) -> Any:

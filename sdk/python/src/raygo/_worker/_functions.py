@@ -39,6 +39,11 @@ class Functions:
             del self.by_signature[next(iter(self.by_signature))]
         self.by_signature[signature] = function
 
+    def clear(self) -> None:
+        """Drop all functions, and with them their globals."""
+        self.by_signature.clear()
+        self.redefined.clear()
+
     def add_redefined(self, id: bytes, function: Function, size: int) -> None:
         """Keep a function that has no class of its own, for a while."""
         kept = self.redefined

@@ -2,27 +2,11 @@
 
 from __future__ import annotations
 
-import atexit
 import functools
 import os
 import sys
-import threading
 
 from raygo._env import _imports
-
-_CHILDREN = 2.0  # seconds that the children of `multiprocessing` get to end; then the peer kills them
-
-
-def run_exit_handlers() -> None:
-    """Run what `atexit` has. The handler of `multiprocessing` waits for every child, so its time is limited."""
-    join_children = getattr(sys.modules.get("multiprocessing.util"), "_exit_function", None)
-    if join_children:
-        atexit.unregister(join_children)
-    atexit._run_exitfuncs()
-    if join_children:
-        joining = threading.Thread(target=join_children, daemon=True)
-        joining.start()
-        joining.join(_CHILDREN)
 
 
 def explain_pid(method: object, outer_pid: int) -> None:

@@ -30,7 +30,7 @@ from raygo._platform import _native
 from raygo._protocol import _cbor, _hello, _wire
 from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
-from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _script, _stacks, _streams, _title
+from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _exit, _script, _stacks, _streams, _title
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -114,11 +114,38 @@ class Worker(FutureSession):
             if self._queue:
                 self._run_next()
             elif self._dismissed:
-                _job.leave(self)
-                self.until(lambda: not self.unsent, _IDLE)
                 return
             else:
                 self._await_news()
+
+    def end(self, status: int) -> NoReturn:
+        """End the process. That is in order if the peer has dismissed this worker, or if the job is over."""
+        if self.forked or not (self._dismissed or self.error) or (self._host and not self.error):
+            self._exit_now(status)  # a task has ended the process, or an actor has cleaned up
+        finish = functools.partial(self._clean_up, status)
+        if self._host:  # Actors often have threads that never end.
+            finish(0)
+        _exit.after_threads(self._time_to_end(), finish)
+
+    def _time_to_end(self) -> float:
+        return _exit.RETIREMENT if self._dismissed else self.cleanup
+
+    def _clean_up(self, status: int, wait: float) -> NoReturn:
+        try:
+            _exit.run_handlers(wait)
+            _exit.close_files(self.functions.clear)
+            _job.leave(self)
+            self.until(lambda: not self.unsent or self.error, _IDLE)
+        finally:
+            self._exit_now(status)
+
+    def _exit_now(self, status: int) -> NoReturn:
+        with contextlib.suppress(Exception):
+            sys.stdout.flush()
+            sys.stderr.flush()
+        if self.error and not self.forked:
+            _vanish()
+        os._exit(status)
 
     def keep_process_state(self) -> None:
         """Let later tasks find the directory and the streams as they are now."""
@@ -351,7 +378,7 @@ class Worker(FutureSession):
         super()._run()
         if task := self._running:
             self._interrupt(task)
-        _native.sleep(self.cleanup)  # the main thread ends the process as soon as the task returns
+        _native.sleep(self._time_to_end())  # the main thread ends the process as soon as it has cleaned up
         _vanish()
 
 
@@ -445,9 +472,4 @@ def main(start_file: str, start: dict[str, Any]) -> NoReturn:
     except BaseException:
         if worker.forked or not worker.error:
             sys.excepthook(*sys.exc_info())
-    with contextlib.suppress(Exception):
-        sys.stdout.flush()
-        sys.stderr.flush()
-    if worker.error and not worker.forked:
-        _vanish()
-    os._exit(status)  # threads that tasks left behind must not keep the process
+    worker.end(status)
