@@ -118,7 +118,7 @@ func (l *Listing) ruleFor(name string, isDir bool, ignored patterns) string {
 	}
 	p := ignored.match(name, isDir)
 	if l.git != nil && !p.ofRayignore {
-		p.rule = l.git.rule(name, p.rule)
+		p.rule = l.git.rule(name, isDir, p.rule)
 	}
 	if p.rule != "" {
 		return p.rule + ": to send it, add a line with ! and its path to .rayignore"

@@ -20,6 +20,7 @@ func TestAnUnnamedDirectoryKeepsItsSecrets(t *testing.T) {
 
 		"app/.env": {}, "app/.settings/a": {}, "app/.wanted": {}, "app/key.pem": {},
 		"app/data/tracked": {}, "app/data/other": {}, "app/out/old": {},
+		"app/.env.local": {}, "app/.env.tracked": {}, "app/.python-version": {},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -38,14 +39,14 @@ func TestAnUnnamedDirectoryKeepsItsSecrets(t *testing.T) {
 			t.Errorf("it sends %q, not %q", got, want)
 		}
 	}
-	check("out/ .wanted key.pem")
+	check("out/ .python-version .wanted key.pem")
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
-	git := exec.Command("sh", "-c", "git init && git add --force app/data/tracked")
+	git := exec.Command("sh", "-c", "git init && git add --force app/data/tracked app/.env.tracked")
 	git.Dir = top
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	check(".settings/ data/ out/ .settings/a .wanted data/tracked")
+	check(".settings/ data/ out/ .env.tracked .python-version .settings/a .wanted data/tracked")
 }

@@ -147,3 +147,25 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
         until(lambda: followers() == 1)
         owner.stop()
         assert until(lambda: printed_at([last]))[1] == first
+
+
+@pytest.mark.parametrize(
+    ("git", "args", "hidden"),
+    [
+        ("", ["main.py"], ".python-version .wanted"),
+        ("", ["--", "python", "main.py"], ".python-version .wanted"),
+        ("git init && git add .env.tracked", ["main.py"], ".env.tracked .python-version .settings .wanted"),
+        ("", ["--working-dir=.", "main.py"], ".env .env.tracked .python-version .settings .wanted"),
+    ],
+)
+def test_a_folder_that_was_not_named_keeps_its_secrets(cluster, tmp_path, git, args, hidden):
+    script = "import glob\nprint(*sorted(glob.glob('.*')), flush=True)\nopen('.env')"
+    write(tmp_path, dict.fromkeys([".env", ".env.tracked", ".python-version", ".settings", ".wanted"], ""))
+    write(tmp_path, {"main.py": script, ".rayignore": "!.wanted\n.rayignore"})
+    run("sh", "-c", git, cwd=tmp_path)
+    submitted = submit(cluster, *args, cwd=tmp_path)
+    job, peer = submitted.stdout.strip(), cluster.peers[0]
+    code, row = wait(peer, job)
+    assert hidden in peer.raygo("logs", job, "--raw").splitlines()
+    stays = ".env" not in hidden.split()
+    assert (code, ".env is not uploaded" in submitted.stderr, ".env was not sent" in str(row)) == (stays,) * 3

@@ -167,7 +167,7 @@ func (sub *submission) command(ctx context.Context, dir, address string, peer *a
 // carrier returns a process of this binary that submits a shell command, with the files of its
 // folder. It is used where this machine or the cluster lacks the Python that normally does that.
 func (sub *submission) carrier(ctx context.Context, dir string) (*exec.Cmd, error) {
-	folder, err := sub.commandFolder(dir)
+	folder, err := sub.commandFolder(ctx, dir)
 	if err != nil {
 		return nil, err
 	}

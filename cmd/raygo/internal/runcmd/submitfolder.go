@@ -1,12 +1,12 @@
 package runcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/raygo/raygo/internal/bundle"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -23,8 +23,14 @@ const (
 const archiveName = ".archive"
 
 // commandFolder returns the folder of a shell command. It has the files that Python would have sent.
-func (sub *submission) commandFolder(temp string) (*ipc.Folder, error) {
-	listing, err := bundle.List(cmp.Or(sub.workingDir, "."))
+func (sub *submission) commandFolder(ctx context.Context, temp string) (*ipc.Folder, error) {
+	var listing *bundle.Listing
+	var err error
+	if sub.workingDir == "" {
+		listing, err = bundle.ListUnnamed(ctx, ".")
+	} else {
+		listing, err = bundle.List(sub.workingDir)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the command's folder: %w; name another with --working-dir", err)
 	}
@@ -62,6 +68,11 @@ func (sub *submission) fillFolder(folder *ipc.Folder, listing *bundle.Listing, t
 	for _, left := range listing.Left {
 		for _, path := range left.Paths {
 			sub.leave(path, left.Rule)
+			// Libraries that load such a file say nothing if it is missing.
+			if strings.HasPrefix(left.Rule, bundle.MayHaveSecrets) {
+				fmt.Fprintf(sub.notes, "raygo: %s is not uploaded; to send it, add the line !%[1]s to .rayignore\n",
+					path)
+			}
 		}
 	}
 	for _, f := range listing.Files {

@@ -19,7 +19,7 @@ func TestAFolderTakesItsEmptyDirectoriesAndNamesWhatGitIgnores(t *testing.T) {
 		t.Fatal(err)
 	}
 	sub := &submission{workingDir: dir}
-	folder, err := sub.commandFolder(t.TempDir())
+	folder, err := sub.commandFolder(t.Context(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -62,7 +62,8 @@ def submit(runtime_env: dict[str, Any], argv: list[str], script: dict[int, Any],
     is_upload = any(part.startswith(("raygo-upload-", "raygo-job-")) for part in folder.parts)
     os.environ[_repeatable.HOME] = named if "://" in named else "/(upload)" if is_upload else str(folder)
     _importer.install()
-    session = _driver.begin_submitted({**runtime_env, "working_dir": named if "://" in named else str(folder)}, script)
+    with_folder = {**runtime_env, "working_dir": named if "://" in named else str(folder)}
+    session = _driver.begin_submitted(with_folder, script, unnamed_work=not runtime_env.get("working_dir"))
     name = script.get(_METADATA, {}).get(SUBMISSION_ID)
     if name:
         _take(name, session)

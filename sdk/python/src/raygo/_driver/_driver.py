@@ -95,7 +95,8 @@ class Driver(FutureSession):
         alone = self.private is not None and not self.private.head_address
         alone = alone and settings.place.address in (None, "local")
         by_uv = not alone and _settings.ships_environment(settings)
-        with _program.described(settings.runtime_env, local=alone or bool(settings.attach), by_uv=by_uv) as program:
+        local = alone or bool(settings.attach)
+        with _program.described(settings.runtime_env, local, by_uv, settings.unnamed_work) as program:
             yield hello(settings, program)
 
     def _hello_to_join(self) -> dict[int, Any]:
@@ -446,7 +447,7 @@ def init(
     return RayContext(session)
 
 
-def begin_submitted(runtime_env: Mapping[str, Any], script: dict[int, Any]) -> Driver:
+def begin_submitted(runtime_env: Mapping[str, Any], script: dict[int, Any], unnamed_work: bool) -> Driver:
     """Begin a detached job that will end with its script."""
     settings = Settings(
         place=_settings.place(None, {}, {}, None, stays=True),
@@ -459,6 +460,7 @@ def begin_submitted(runtime_env: Mapping[str, Any], script: dict[int, Any]) -> D
         detached=True,
         attach="",
         script=script,
+        unnamed_work=unnamed_work,
     )
     with _lock:
         return _begin(settings, JobConfig())

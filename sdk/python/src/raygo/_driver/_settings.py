@@ -57,6 +57,7 @@ class Settings(NamedTuple):
     attach: str
     script: dict[int, Any] | None = None  # that this driver submits: Script of sdk/ipc
     actor_lifetime: str = "non_detached"
+    unnamed_work: bool = False  # raygo has chosen the working_dir, and not the user
 
 
 def ships_environment(settings: Settings) -> bool:

@@ -16,12 +16,12 @@ import io
 import os
 import shutil
 import zipfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from types import ModuleType
 from typing import IO, Any
 
-from raygo._env import _archives, _ignore, _urls
+from raygo._env import _archives, _ignore, _unnamed, _urls
 from raygo._env._archives import MAX_FILES
 from raygo._env._ignore import Patterns
 from raygo._env._left import LeftBehind
@@ -73,9 +73,13 @@ class Bundle(zipfile.ZipFile):
             if path.is_file() and path.parent.name != "__pycache__":
                 self.add(f"{name}/{path.relative_to(folder)}", path)
 
-    def add_tree(self, name: str, folder: Path, excludes: Iterable[str] = ()) -> None:
-        """Adds what neither excludes nor a .gitignore or .rayignore in the folder leaves out."""
-        for path, rule in _walk(folder, _ignore.excluded(folder, excludes), Patterns()):
+    def add_tree(self, name: str, folder: Path, excludes: Iterable[str] = (), unnamed: bool = False) -> None:
+        """Adds what neither excludes nor a .gitignore or .rayignore in the folder leaves out.
+
+        `unnamed` says that the user has not asked for this folder, so the rules of `_unnamed` apply too.
+        """
+        overrule = _unnamed.GitView(folder).rule if unnamed else None
+        for path, rule in _walk(folder, _ignore.excluded(folder, excludes), Patterns(), overrule):
             place = f"{name}/{path.relative_to(folder)}"
             if rule:
                 self.left_behind.add(place.partition("/")[2], rule)
@@ -89,23 +93,23 @@ class Bundle(zipfile.ZipFile):
             self._count(name, 0)
             self.writestr(_Entry(f"{name}/"), b"")
 
-    def add_named(self, env: Mapping[str, Any]) -> None:
-        """Adds working_dir and py_modules of a runtime_env."""
+    def add_named(self, env: Mapping[str, Any], unnamed_work: bool = False) -> None:
+        """Adds working_dir and py_modules of a runtime_env. `unnamed_work` says that raygo has chosen the former."""
         excludes = env.get("excludes", ())
         if "working_dir" in env:
             self._add_folder("work")
-            self._add_work(env["working_dir"], excludes)
+            self._add_work(env["working_dir"], excludes, unnamed_work)
         for module in env.get("py_modules", ()):
             self._add_module(location(module) if isinstance(module, ModuleType) else module, excludes)
 
-    def _add_work(self, given: str | os.PathLike[str], excludes: Iterable[str]) -> None:
+    def _add_work(self, given: str | os.PathLike[str], excludes: Iterable[str], unnamed: bool) -> None:
         if _urls.is_remote(given):
             with _urls.read("working_dir", str(given)) as entries:
                 self.add_entries("work", entries)
             return
         path = _existing("working_dir", given)
         if path.is_dir():
-            self.add_tree("work", path, excludes)
+            self.add_tree("work", path, excludes, unnamed)
             return
         if path.parent.name.startswith(AT_PEERS):
             self._include("work", path)
@@ -202,7 +206,11 @@ def _existing(field: str, name: str | os.PathLike[str]) -> Path:
 
 
 def _walk(
-    folder: Path, excluded: Patterns, ignored: Patterns, above: tuple[Path, ...] = ()
+    folder: Path,
+    excluded: Patterns,
+    ignored: Patterns,
+    overrule: Callable[[Path, str], str] | None,
+    above: tuple[Path, ...] = (),
 ) -> Iterator[tuple[Path, str]]:
     """Yield the files, and the folders that get no file. Each comes with the rule that leaves it out, or with ""."""
     real = folder.resolve()
@@ -216,11 +224,11 @@ def _walk(
         if rule := excluded.rule(path, is_folder):
             if path.name != "__pycache__":
                 yield path, rule
-        elif rule := ignored.rule(path, is_folder):
+        elif rule := ignored.rule(path, is_folder, overrule):
             yield path, f"{rule}: to send it, add a line with ! and its path to .rayignore"
         elif is_folder:
             is_empty = False
-            yield from _walk(path, excluded, ignored, (*above, real))
+            yield from _walk(path, excluded, ignored, overrule, (*above, real))
         elif path.is_file():
             is_empty = False
             yield path, ""

@@ -9,7 +9,7 @@ import codecs
 import contextlib
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -27,6 +27,7 @@ class _Line(NamedTuple):
     # For a line with ! in a .rayignore, what is inside the folders that it names. Earlier files do not count there.
     inside: Pattern | None
     rule: str  # names the line for the user; empty if it is negated
+    of_rayignore: bool
 
 
 class _List(NamedTuple):
@@ -42,9 +43,10 @@ def _parsed(line: str, source: str) -> _Line:
         text += "/*"
     text = "/" + text.removeprefix("/")
     pattern = _compiled(text + (_FOLDER if line.endswith("/") else _EITHER))
+    of_rayignore = source.endswith(".rayignore")
     if not line.startswith("!"):
-        return _Line(line, pattern, None, f"{source} has the pattern {line!r}")
-    return _Line(line, pattern, _compiled(f"{text}/**/*{_EITHER}") if source.endswith(".rayignore") else None, "")
+        return _Line(line, pattern, None, f"{source} has the pattern {line!r}", of_rayignore)
+    return _Line(line, pattern, _compiled(f"{text}/**/*{_EITHER}") if of_rayignore else None, "", of_rayignore)
 
 
 def _compiled(text: str) -> Pattern:
@@ -87,7 +89,7 @@ class Patterns:
     def add_files_of(self, folder: Path) -> Patterns:
         """Return these and the patterns in a folder's .gitignore and .rayignore."""
         patterns = self
-        for name in (".gitignore", ".rayignore") if _heeds_git() else (".rayignore",):
+        for name in (".gitignore", ".rayignore") if heeds_git() else (".rayignore",):
             patterns = patterns._add_file(folder, folder / name)
         return patterns
 
@@ -114,10 +116,14 @@ class Patterns:
                 return bool(line.rule)
         return False
 
-    def rule(self, path: Path, is_folder: bool) -> str:
-        """Say which pattern leaves a path out. Return "" if none does. The folders above it were not left out."""
+    def rule(self, path: Path, is_folder: bool, overrule: Callable[[Path, str], str] | None = None) -> str:
+        """Say which pattern leaves a path out. Return "" if none does. The folders above it were not left out.
+
+        `overrule` may change that answer, unless it comes from a .rayignore.
+        """
         line = self._deciding(path, is_folder)
-        return line.rule if line else ""
+        rule = line.rule if line else ""
+        return rule if overrule is None or line and line.of_rayignore else overrule(path, rule)
 
     def _deciding(self, path: Path, is_folder: bool) -> _Line | None:
         for folder, lines in reversed(self._lists):
@@ -140,7 +146,7 @@ def inherited(folder: Path) -> Patterns:
     """What the folders above this one say, up to the top of its Git repository."""
     line = [folder, *folder.parents]
     top = next((above for above in line if os.path.exists(above / ".git")), None)
-    if top is None or not _heeds_git():
+    if top is None or not heeds_git():
         return Patterns()
     patterns = Patterns()._add_file(top, top / ".git/info/exclude")
     for depth in range(line.index(top), 0, -1):
@@ -150,5 +156,6 @@ def inherited(folder: Path) -> Patterns:
     return patterns
 
 
-def _heeds_git() -> bool:
+def heeds_git() -> bool:
+    """Report whether what Git ignores stays behind."""
     return os.environ.get("RAY_RUNTIME_ENV_IGNORE_GITIGNORE") != "1"

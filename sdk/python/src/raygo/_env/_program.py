@@ -22,14 +22,16 @@ _KEYS = {"version": 1, "executable": 2, "path": 3, "sdk": 4, "bundle": 5, "go": 
 
 
 @contextlib.contextmanager
-def described(env: Mapping[str, Any], local: bool, by_uv: bool = False) -> Iterator[dict[int, Any]]:
+def described(
+    env: Mapping[str, Any], local: bool, by_uv: bool = False, unnamed_work: bool = False
+) -> Iterator[dict[int, Any]]:
     """The program of a job with that runtime_env, for a Hello that is answered within the block.
 
     local says that the driver has a peer to itself, whose workers read its modules where they are. by_uv has
-    peers reproduce its environment.
+    peers reproduce its environment. unnamed_work says that raygo has chosen the working_dir, and not the user.
     """
     with _platform.nameless_file("raygo-bundle") as file:
-        yield {_KEYS[name]: value for name, value in _describe(file, env, local, by_uv).items()}
+        yield {_KEYS[name]: value for name, value in _describe(file, env, local, by_uv, unnamed_work).items()}
 
 
 def describe_for_go() -> None:
@@ -44,7 +46,9 @@ def describe_for_go() -> None:
             sys.exit(str(error))
 
 
-def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool = False) -> dict[str, Any]:
+def _describe(
+    file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool = False, unnamed_work: bool = False
+) -> dict[str, Any]:
     watch = _late.watch = _late.Watch(env, with_files=not local)
     left = []
     machines = []
@@ -55,7 +59,7 @@ def _describe(file: IO[bytes], env: Mapping[str, Any], local: bool, by_uv: bool 
         from raygo._env._bundle import Bundle
 
         with Bundle(file) as bundle:
-            bundle.add_named(env)
+            bundle.add_named(env, unnamed_work)
             left = bundle.left_behind.encode()
             if "go" in env:
                 machines = _add_go(bundle, env["go"], local)
