@@ -119,6 +119,7 @@ type traits struct {
 	links  bool // may hold a Ref or a Stream
 	deep   bool // may nest without limit, or contain itself
 	locked bool // has a part with a lock: see unshared
+	hides  bool // has a field that CBOR may leave out
 }
 
 var traitTable sync.Map // reflect.Type to traits
@@ -136,19 +137,28 @@ func traitsOf(t reflect.Type) traits {
 // ones.
 func findTraits(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 	if isLinked(t) {
-		return traits{links: true}
+		return traits{links: true, hides: hidesFromCBOR(t)}
 	}
 	if above[t] {
 		return traits{deep: true}
 	}
 	if encodesItself(t) {
-		return traits{}
+		return traits{hides: hidesFromCBOR(t)}
 	}
 	above[t] = true
 	defer delete(above, t)
 	tr = traitsOfParts(t, above)
 	tr.locked = tr.locked || govalue.For(t).IsLocked()
+	tr.hides = tr.hides || hidesFromCBOR(t)
 	return tr
+}
+
+// hidesFromCBOR reports whether t is a struct with a field that CBOR may leave out, or points to one.
+func hidesFromCBOR(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.Struct && govalue.For(t).HidesFromCBOR()
 }
 
 func traitsOfParts(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
@@ -159,13 +169,13 @@ func traitsOfParts(t reflect.Type, above map[reflect.Type]bool) (tr traits) {
 		return findTraits(t.Elem(), above)
 	case reflect.Map:
 		k, v := findTraits(t.Key(), above), findTraits(t.Elem(), above)
-		return traits{links: k.links || v.links, deep: k.deep || v.deep, locked: v.locked}
+		return traits{links: k.links || v.links, deep: k.deep || v.deep, locked: v.locked, hides: k.hides || v.hides}
 	case reflect.Struct:
 		for f := range fieldsOf(t) {
 			if f.IsExported() || f.Anonymous {
 				x := findTraits(f.Type, above)
 				tr.links, tr.deep = tr.links || x.links, tr.deep || x.deep
-				tr.locked = tr.locked || x.locked
+				tr.locked, tr.hides = tr.locked || x.locked, tr.hides || x.hides
 			}
 		}
 	}
@@ -177,15 +187,13 @@ const maxDepth = 10_000
 
 var errTooDeep = fmt.Errorf("the value nests deeper than %d levels, or contains itself", maxDepth)
 
-// walkLinks visits the refs and streams inside v.
-func walkLinks(v reflect.Value, depth int, visit func(AnyRef) error) error {
-	return linkWalk{visit: visit}.walk(v, depth)
-}
-
+// linkWalk visits the refs and streams that the CBOR library would find in a value.
 type linkWalk struct {
 	visit func(AnyRef) error
 	// stopsAtLock ends the walk with errLocked, before it reads a part that others may be changing.
 	stopsAtLock bool
+	// wantsWhole ends the walk with govalue.ErrNotInCBOR at a field that CBOR would leave out.
+	wantsWhole bool
 }
 
 // walkRow is for the commonest map with interfaces. Reflection would allocate for each of its entries.
@@ -209,17 +217,24 @@ func (w linkWalk) walk(v reflect.Value, depth int) error {
 		return nil
 	}
 	t := v.Type()
+	tr := traitsOf(t)
+	if tr.locked && w.stopsAtLock {
+		return errLocked
+	}
+	mayLose := tr.hides && w.wantsWhole
+	if mayLose && reflect.Indirect(v).Kind() == reflect.Struct {
+		s := reflect.Indirect(v)
+		if err := govalue.For(s.Type()).CheckCBOR(s); err != nil {
+			return err
+		}
+	}
 	if isLinked(t) {
 		if v.Kind() == reflect.Pointer && v.IsNil() || !v.CanInterface() {
 			return nil
 		}
 		return w.visit(v.Interface().(AnyRef))
 	}
-	tr := traitsOf(t)
-	if tr.locked && w.stopsAtLock {
-		return errLocked
-	}
-	if !tr.links && !tr.deep {
+	if !tr.links && !tr.deep && !mayLose {
 		return nil
 	}
 	switch v.Kind() {

@@ -1,12 +1,15 @@
 package raygo
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 
 	shared "github.com/raygo/raygo"
@@ -56,8 +59,8 @@ func init() {
 	RegisterCodec(encodeTaskError, decodeTaskError)
 }
 
-// RegisterSentinel makes err keep its identity across processes, and returns it. If a task's error
-// wraps err, errors.Is finds it in the error from Get.
+// RegisterSentinel makes err keep its identity across processes, and returns it. RetryOn and == need that.
+// errors.Is also finds a sentinel that is not registered, but cannot tell it from another of the same type and text.
 //
 // Call it from a package-level variable or init. It panics if another error has the same name.
 // Common sentinels of io, io/fs and context are already registered.
@@ -66,8 +69,8 @@ func RegisterSentinel(name string, err error) error {
 	return err
 }
 
-// RegisterError makes errors of type E keep their type and exported fields across processes. If a
-// task's error wraps an E, errors.As finds it in the error from Get.
+// RegisterError makes errors of type E arrive as that type. RetryOn and type assertions need that, and
+// errors.As if its target is an interface.
 //
 // Call it from init. It panics if E is an interface or cannot be encoded.
 func RegisterError[E error]() {
@@ -136,38 +139,103 @@ func matchCause(err error) *causeKind {
 	return nil
 }
 
-// causesIn walks err's tree and encodes the registered errors in it, outermost
-// first.
-func causesIn(err error, who readers) []shared.Cause {
-	var out []shared.Cause
-	walkErrors(err, 0, func(e error) {
-		if te, ok := e.(*TaskError); ok {
-			out = append(out, te.failures...)
-			return
-		}
-		k := matchCause(e)
-		if k == nil {
-			return
-		}
-		c := shared.Cause{Name: k.name, Text: e.Error()}
-		if k.typ != nil {
-			c.Value = encodeCause(e, who)
-		}
-		out = append(out, c)
-	})
-	return out
+// The names of causes that are not registered.
+const (
+	// unregisteredCause is followed by the Type of a govalue.ErrorIdentity.
+	unregisteredCause = "?"
+	// unsentCause has a text that says why the value of a registered error is missing.
+	unsentCause = "!"
+)
+
+// Limits on the causes that are not registered, since errors.Join may have an error for each row of a table.
+const (
+	maxCauseBytes   = 64 << 10
+	maxSentinelText = 1 << 10
+)
+
+// causeList gathers the causes of one failure.
+type causeList struct {
+	causes []shared.Cause
+	// Unregistered errors that wrap others have their own budget, since the sentinels are usually innermost.
+	wrapperBytes, otherBytes int
 }
 
-// encodeCause encodes an error of a registered type. If that fails, only its text arrives.
-func encodeCause(cause error, who readers) []byte {
+// add appends a cause, unless it is there already, or is not registered and beyond the budget.
+func (l *causeList) add(c shared.Cause, budget *int) {
+	isUnregistered := strings.HasPrefix(c.Name, unregisteredCause)
+	if isUnregistered && *budget > maxCauseBytes {
+		return
+	}
+	isSame := func(other shared.Cause) bool {
+		return other.Name == c.Name && other.Text == c.Text && bytes.Equal(other.Value, c.Value)
+	}
+	if (isUnregistered || c.Value == nil) && slices.ContainsFunc(l.causes, isSame) {
+		return
+	}
+	if isUnregistered {
+		const framing = 32
+		*budget += len(c.Name) + len(c.Text) + len(c.Value) + framing
+	}
+	l.causes = append(l.causes, c)
+}
+
+func (l *causeList) addRegistered(k *causeKind, err error, who readers) {
+	c := shared.Cause{Name: k.name, Text: err.Error()}
+	if k.typ != nil {
+		var failure error
+		if c.Value, failure = encodeCause(err, who); failure != nil {
+			l.add(shared.Cause{Name: unsentCause, Text: failure.Error()}, nil)
+		}
+	}
+	l.add(c, nil)
+}
+
+func (l *causeList) addUnregistered(err error) {
+	defer func() { _ = recover() }() // The methods of a wrapped nil pointer may panic, which fmt has hidden.
+	for _, sentinel := range govalue.MatchedSentinels(valueHost{}, err) {
+		l.add(shared.Cause{Name: matchCause(sentinel).name, Text: sentinel.Error()}, nil)
+	}
+	budget := &l.otherBytes
+	if errors.Unwrap(err) != nil {
+		budget = &l.wrapperBytes
+	}
+	if *budget > maxCauseBytes {
+		return
+	}
+	id := govalue.IdentifyError(valueHost{}, err)
+	if len(id.Text) > maxSentinelText && id.Value == nil {
+		return
+	}
+	c := shared.Cause{Name: unregisteredCause + id.Type, Text: clip(id.Text, maxSentinelText), Value: id.Value}
+	l.add(c, budget)
+}
+
+// causesIn walks err's tree and encodes the errors in it, outermost first.
+func causesIn(err error, who readers) []shared.Cause {
+	var l causeList
+	walkErrors(err, 0, func(e error) {
+		if te, ok := e.(*TaskError); ok {
+			for _, c := range te.failures {
+				l.add(c, &l.otherBytes)
+			}
+		} else if k := matchCause(e); k != nil {
+			l.addRegistered(k, e, who)
+		} else {
+			l.addUnregistered(e)
+		}
+	})
+	return l.causes
+}
+
+// encodeCause encodes an error of a registered type.
+func encodeCause(cause error, who readers) ([]byte, error) {
 	held := reflect.New(reflect.TypeOf(cause))
 	held.Elem().Set(reflect.ValueOf(cause))
 	e := encoder{readers: who, uncounted: true}
 	if _, err := e.appendForReaders(codecFor(reflect.TypeOf(cause)), held.UnsafePointer()); err != nil {
-		e.Warn(fmt.Sprintf("an error of type %T arrives as its text only: %v", cause, err))
-		return nil
+		return nil, err
 	}
-	return e.buf
+	return e.buf, nil
 }
 
 func walkErrors(err error, depth int, visit func(error)) {
@@ -186,6 +254,11 @@ func walkErrors(err error, depth int, visit func(error)) {
 	}
 }
 
+// lostCauseError says why errors.As does not find an error of a registered type.
+type lostCauseError struct{ why string }
+
+func (e *lostCauseError) Error() string { return "only the text of this error has arrived: " + e.why }
+
 // causesOf decodes the errors that causesIn encoded.
 func causesOf(cs []shared.Cause) []error {
 	var out []error
@@ -193,27 +266,33 @@ func causesOf(cs []shared.Cause) []error {
 		causes.RLock()
 		k := causes.byName[c.Name]
 		causes.RUnlock()
-		switch {
-		case k == nil:
-		case k.sentinel != nil:
+		switch name, isUnregistered := strings.CutPrefix(c.Name, unregisteredCause); {
+		case k != nil && k.sentinel != nil:
 			out = append(out, k.sentinel)
-		default:
-			p := reflect.New(k.typ)
-			format := ipc.FormatCBOR
-			if len(c.Value) > 0 && c.Value[0] == govalue.Magic {
-				format = ipc.FormatGo
-			}
-			if err := codecFor(k.typ).decode(p.UnsafePointer(), format, c.Value, false); err == nil {
-				if e, ok := p.Elem().Interface().(error); ok {
-					out = append(out, e)
-				}
-			}
+		case k != nil && len(c.Value) > 0:
+			out = append(out, decodeCause(k.typ, c.Value))
+		case isUnregistered:
+			out = append(out, govalue.ErrorIdentity{Text: c.Text, Type: name, Value: c.Value}.StandIn(valueHost{}))
+		case c.Name == unsentCause:
+			out = append(out, &lostCauseError{c.Text})
 		}
 	}
 	return out
 }
 
-// encodeTaskError lets a *TaskError be a part of a value, with the registered errors inside it.
+func decodeCause(t reflect.Type, b []byte) error {
+	format := ipc.FormatCBOR
+	if b[0] == govalue.Magic {
+		format = ipc.FormatGo
+	}
+	held := reflect.New(t)
+	if err := codecFor(t).decode(held.UnsafePointer(), format, b, false); err != nil {
+		return &lostCauseError{err.Error()}
+	}
+	return held.Elem().Interface().(error)
+}
+
+// encodeTaskError lets a *TaskError be a part of a value, with the errors inside it.
 func encodeTaskError(e *TaskError) ([]byte, error) {
 	return ipc.Marshal(&shared.Failure{
 		Function: e.Function, TaskID: e.TaskID, Peer: e.Peer, Message: e.Message, Stack: e.Stack,

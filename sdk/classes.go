@@ -83,22 +83,19 @@ func (co *callOptions) classIn(s *attachment, who readers) (*class, error) {
 	if err != nil {
 		return nil, fmt.Errorf("describe the options of %s: %w", co.f.name, err)
 	}
-	cl, isNew := s.define(string(key), def)
-	if isNew {
-		co.f.warnOfOmitted()
-	}
+	cl := s.define(string(key), def)
 	co.class.Store(cl)
 	return cl, nil
 }
 
 // define finds a class, or sends it to the peer. The caller releases it.
-func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) {
+func (s *attachment) define(key string, def *ipc.Class) *class {
 	t := &s.classes
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if known := t.byKey[key]; known != nil {
 		known.users.Add(1)
-		return known, false
+		return known
 	}
 	if len(t.byAge) >= keptClasses {
 		oldest := t.byAge[0]
@@ -108,14 +105,14 @@ func (s *attachment) define(key string, def *ipc.Class) (cl *class, isNew bool) 
 			oldest.forget()
 		}
 	}
-	cl = &class{s: s, id: t.newNumber(), def: def, key: key}
+	cl := &class{s: s, id: t.newNumber(), def: def, key: key}
 	if def.Options.Actor != nil && def.Options.Actor.KeepAlive {
 		s.madeDetachedActor.Store(true)
 	}
 	cl.users.Store(2) // the table and the caller
 	t.byKey[key], t.byAge = cl, append(t.byAge, cl)
 	_, _ = s.out.append(ipc.AppendNumbered(nil, ipc.TypeClass, cl.id, def)) // if this fails, so does the call
-	return cl, true
+	return cl
 }
 
 // newNumber returns a free class number, preferably that of a forgotten class. t.mu is held.

@@ -223,6 +223,9 @@ func (c *codec) decodeGo(p unsafe.Pointer, b []byte, inPlace bool) error {
 		return err
 	}
 	written := govalue.TypeOf(b)
+	if cause := c.plan.Survey().NotInCBOR; written == nil && cause != nil {
+		return fmt.Errorf("%w; %w", err, cause)
+	}
 	if written == nil {
 		return err
 	}
@@ -232,29 +235,34 @@ func (c *codec) decodeGo(p unsafe.Pointer, b []byte, inPlace bool) error {
 	}
 	var e encoder
 	defer e.letGo()
-	b, err = e.EncodeUntyped(v.Interface())
+	b, err = e.encodeCBOR(v.Interface())
 	if err != nil {
 		return err
 	}
 	return unmarshal(b, reflect.NewAt(c.typ, p))
 }
 
-// decodeCBOR reads CBOR, or a pair. Of a pair it takes the CBOR only if the writer's build has other types.
+// decodeCBOR reads CBOR, or a pair. Of a pair it takes the CBOR only if the writer's type has other fields.
 func (c *codec) decodeCBOR(p unsafe.Pointer, b []byte) error {
 	if c.fast != reflect.Invalid && readFast(b, c.fast, p) || c.refs && readRefs(b, (*[]Ref[any])(p)) {
 		return nil
 	}
 	v := reflect.NewAt(c.typ, p)
 	b, inGo := ipc.SplitPair(ipc.FormatCBOR, b)
-	if inGo != nil {
-		err := c.plan.Decode(valueHost{}, inGo, p, false)
-		if !errors.Is(err, govalue.ErrOtherType) && !errors.Is(err, govalue.ErrUnknownType) {
-			return err
-		}
-		valueHost{}.Warn(fmt.Sprintf("a %s is read by the names of its fields, and may lack parts: %v", c.typ, err))
-		v.Elem().SetZero()
+	if inGo == nil {
+		return unmarshal(b, v)
 	}
-	return unmarshal(b, v)
+	mismatch := c.plan.Decode(valueHost{}, inGo, p, false)
+	if !errors.Is(mismatch, govalue.ErrOtherType) {
+		return mismatch
+	}
+	if err := unmarshal(b, v); err != nil {
+		return err
+	}
+	if err := c.plan.CheckReadFromCBOR(v.Elem()); err != nil {
+		return fmt.Errorf("%w, since %w: read it as the type that it was written as", err, mismatch)
+	}
+	return nil
 }
 
 // unmarshal reads CBOR into what v points to.

@@ -26,7 +26,7 @@ func newItemDigest(r *running) *itemDigest {
 	if opts.FixedYields || slices.Contains(opts.RetryOn, ipc.ChangedItems) {
 		return nil
 	}
-	return &itemDigest{encoder: govalue.Encoder{Host: new(digestHost)}}
+	return &itemDigest{encoder: govalue.Encoder{Host: new(encoder)}}
 }
 
 // value returns what a Yield carries. It is 0 for a nil digest.
@@ -57,21 +57,4 @@ func (d *itemDigest) add(c *codec, p unsafe.Pointer, canonical []byte) (err erro
 	}
 	d.sum.addWord(uint64(len(canonical))<<32 ^ uint64(crc32.Checksum(canonical, castagnoli)))
 	return nil
-}
-
-// digestHost lets a value be encoded only to compare it. It records no refs.
-type digestHost struct{ encoder }
-
-// EncodeUntyped leaves out a value that has refs inside, since their IDs differ in each attempt.
-func (h *digestHost) EncodeUntyped(v any) ([]byte, error) {
-	hasRefs := false
-	value, err := h.readable(v, func(AnyRef) error {
-		hasRefs = true
-		return nil
-	}, func() {})
-	if err != nil || hasRefs {
-		return nil, err
-	}
-	err = h.marshal(value)
-	return h.slow.Bytes(), err
 }

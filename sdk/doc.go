@@ -36,9 +36,9 @@
 //
 // # Values
 //
-// You can pass numbers, strings, slices, maps, pointers, times, errors, protobuf messages, and structs with
-// their exported fields. Use [RegisterType] for a type inside an interface, and [RegisterCodec] for one whose
-// data is in unexported fields. What cannot be sent is named in an error or a warning.
+// You can pass numbers, strings, slices, maps, pointers, times, errors, protobuf messages, and structs. A value
+// arrives whole, or the call fails with the name of the field. Use [RegisterType] for a type inside an interface,
+// [RegisterCodec] for one that cannot be sent as it is, and the tag cbor:"-" to leave a field out.
 //
 // What you receive is your own copy, to change and to keep. But a task must clone a slice of 64 MiB or more
 // to keep it after it returns. A [View] reads a large slice without a copy.

@@ -2,6 +2,7 @@ package raygo
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -29,9 +30,6 @@ type encoder struct {
 	// canonical is the canonical form of the last value, if its encoding has given that, and otherwise nil. It is
 	// valid until buf is written to again.
 	canonical []byte
-
-	// depth is how deep its values lie inside another that is being encoded: see copyLocked.
-	depth int
 
 	// uncounted says that nobody gets nested. The refs are then treated as if the program had encoded them.
 	uncounted bool
@@ -121,18 +119,17 @@ func (e *encoder) appendForReaders(c *codec, p unsafe.Pointer) (_ ipc.Format, er
 		v, err = unshared(v, 0)
 	}
 	if err == nil && lost != "" { // CBOR may follow other pointers than a codec does, and does not notice a cycle.
-		err = walkLinks(v, 0, func(AnyRef) error { return nil })
+		err = linkWalk{visit: func(AnyRef) error { return nil }, wantsWhole: true}.walk(v, 0)
 	}
-	if err != nil || e.marshal(v) != nil { // No older program can have exchanged such a value.
+	if errors.Is(err, govalue.ErrNotInCBOR) && e.readers == olderBuild {
+		return 0, fmt.Errorf("encode %s for a job of a release before 0.5.0: %w", c.typ, err)
+	}
+	if err != nil || e.marshal(v) != nil { // A reader of CBOR must fail, and not get a part of the value.
 		return ipc.FormatGo, nil
 	}
 	if lost != "" && e.readers == anyBuild {
 		e.buf = slices.Insert(e.buf, start, append(ipc.AppendPairHead(nil, e.slow.Len()), e.slow.Bytes()...)...)
 		return ipc.FormatCBOR, nil
-	}
-	if lost != "" {
-		e.Warn(fmt.Sprintf("a %s is sent as CBOR, which may lose %s, because its reader or the peer may be "+
-			"older than raygo 0.5.0", c.typ, lost))
 	}
 	e.buf = append(e.buf[:start], e.slow.Bytes()...)
 	return ipc.FormatCBOR, nil
@@ -143,10 +140,7 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 	if c.noCBOR != nil {
 		return fmt.Errorf("encode %w", c.noCBOR)
 	}
-	if lost := c.plan.Survey().LostInCBOR; lost != "" {
-		e.Warn("Python does not get " + lost + ": give each field a name of its own")
-	}
-	b, err := e.EncodeUntyped(reflect.NewAt(c.typ, p).Interface())
+	b, err := e.encodeCBOR(reflect.NewAt(c.typ, p).Interface())
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", c.typ, err)
 	}
@@ -154,13 +148,9 @@ func (e *encoder) appendCBOR(c *codec, p unsafe.Pointer) error {
 	return nil
 }
 
-// EncodeUntyped returns v in CBOR, valid until the next call, and records the refs inside it.
-func (e *encoder) EncodeUntyped(v any) ([]byte, error) {
-	refs := len(e.nested)
-	value, err := e.readable(v, e.collect, func() {
-		e.inGo.Locked = true
-		e.nested = e.nested[:refs]
-	})
+// encodeCBOR returns v in CBOR, valid until the next call, and records the refs inside it.
+func (e *encoder) encodeCBOR(v any) ([]byte, error) {
+	value, err := e.readable(v)
 	if err == nil {
 		err = e.marshal(value)
 	}

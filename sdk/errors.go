@@ -79,7 +79,7 @@ type TaskError struct {
 	Attempt  int
 	PID      int
 
-	// causes are the registered errors inside the function's error, decoded. failures are the same
+	// causes are the errors inside the function's error, decoded. failures are the same
 	// as they arrived, so that a task that returns this error passes them on.
 	causes   []error
 	failures []shared.Cause
@@ -88,6 +88,11 @@ type TaskError struct {
 // Error is the function's name and its message, and the host if that is another machine.
 func (e *TaskError) Error() string {
 	text := fmt.Sprintf("task %s: %s", e.Function, e.Message)
+	for _, cause := range e.causes {
+		if lost, ok := errors.AsType[*lostCauseError](cause); ok {
+			text += " (" + lost.Error() + ")"
+		}
+	}
 	if e.Host == "" || e.Host == hostname() {
 		return text
 	}
@@ -100,7 +105,7 @@ func hostname() string {
 	return strings.ToValidUTF8(name, "?")
 }
 
-// Unwrap returns the registered errors in the function's error, so that errors.Is
+// Unwrap returns the errors in the function's error, so that errors.Is
 // and errors.As reach them.
 func (e *TaskError) Unwrap() []error { return e.causes }
 

@@ -150,12 +150,3 @@ func (h *hints) manyAtOnce(n int, size, budget uint64) {
 	h.tell("many", "%d values (%d MiB in total) are fetched at once, and most of them are copied: "+
 		"get them in batches, or use AsCompleted", n, size>>20)
 }
-
-// warnOfOmitted warns about the fields in a function's parameters and result that arrive empty.
-func (f *function) warnOfOmitted() {
-	for _, c := range append([]*codec{f.result}, f.params...) {
-		for _, text := range c.plan.Survey().Omitted {
-			valueHost{}.Warn(text)
-		}
-	}
-}

@@ -213,7 +213,7 @@ func (s *attachment) resend(ctx context.Context, r record) error {
 	case r.task.IsZero():
 		return nil
 	case r.class != nil:
-		r.class, _ = s.define(r.class.key, r.class.def)
+		r.class = s.define(r.class.key, r.class.def)
 		defer r.class.release()
 		binary.LittleEndian.PutUint32(r.frame[classInSubmit:], r.class.id)
 	case r.large != nil:

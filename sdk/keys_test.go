@@ -1,12 +1,12 @@
 package raygo
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,32 +18,37 @@ func TestTimesStayEqualAsKeys(t *testing.T) {
 	for _, zone := range zones {
 		for _, who := range []readers{thisBuild, anyBuild} {
 			when := time.Unix(1e9, 0).In(zone)
-			list, _, _ := send(who, []time.Time{when})
-			table, said, err := send(who, map[time.Time]bool{when: true})
-			if err != nil || said != "" || !table[list[0]] || !table[when] {
-				t.Errorf("zone %q, readers %d: %v is not in %v: %q, %v", zone, who, list, table, said, err)
+			list, _ := send(who, []time.Time{when})
+			table, err := send(who, map[time.Time]bool{when: true})
+			if err != nil || !table[list[0]] || !table[when] {
+				t.Errorf("zone %q, readers %d: %v is not in %v: %v", zone, who, list, table, err)
 			}
 		}
 	}
 }
 
 // Another process has made the zone, so this one knows it only from the bytes.
-func TestKeysInAForeignZoneEqualEachOther(t *testing.T) {
+func TestKeysInAForeignZoneNeedItsRegistration(t *testing.T) {
+	name := rand.Text()[:len("native")] // The table of zones outlives a run of the test.
 	sent := map[time.Time]int{time.Unix(1e9, 0).In(time.FixedZone("native", 60)): 1}
 	_, b, _ := encodeFor(thisBuild, reflect.ValueOf(&sent).Elem())
-	b = []byte(strings.Replace(string(b), "native", "abroad", 1))
-	merged := map[time.Time]int{}
-	for range 3 {
-		var part map[time.Time]int
-		if err := codecOf[map[time.Time]int]().decode(unsafe.Pointer(&part), ipc.FormatGo, b, false); err != nil {
-			t.Fatal(err)
-		}
-		for day, n := range part {
-			merged[day] += n
-		}
+	b = []byte(strings.Replace(string(b), "native", name, 1))
+	_, err := decodeAs[map[time.Time]int](b, byte(ipc.FormatGo))
+	if err == nil || !strings.Contains(err.Error(), "RegisterZone") {
+		t.Errorf("before the registration: %v", err)
 	}
-	if _, said, err := send(thisBuild, merged); len(merged) != 1 || !strings.Contains(said, "RegisterZone") {
-		t.Errorf("merged into %v; warned %q, %v", merged, said, err)
+	zone := RegisterZone(time.FixedZone(name, 60))
+	if got, err := decodeAs[map[time.Time]int](b, byte(ipc.FormatGo)); got[time.Unix(1e9, 0).In(zone)] != 1 {
+		t.Errorf("after the registration: %v, %v", got, err)
+	}
+}
+
+func TestATimeInAnUnknownZoneIsAnError(t *testing.T) {
+	sent := time.Unix(1e9, 0).In(must(time.LoadLocation("Europe/Berlin")))
+	_, b, _ := encodeFor(thisBuild, reflect.ValueOf(&sent).Elem())
+	b = []byte(strings.Replace(string(b), "Berlin", "Absent", 1))
+	if _, err := decodeAs[time.Time](b, byte(ipc.FormatGo)); err == nil || !strings.Contains(err.Error(), "Absent") {
+		t.Errorf("got the error %v", err)
 	}
 }
 
@@ -53,7 +58,7 @@ func TestAMapThatWouldShrinkIsAnError(t *testing.T) {
 		Serial int `cbor:"-"`
 	}
 	for _, who := range []readers{thisBuild, anyBuild} {
-		_, _, err := send(who, map[key]int{{"a", 1}: 1, {"a", 2}: 2})
+		_, err := send(who, map[key]int{{"a", 1}: 1, {"a", 2}: 2})
 		if err == nil || !strings.Contains(err.Error(), "lose 1 of its 2 entries") {
 			t.Errorf("readers %d: %v", who, err)
 		}
@@ -78,12 +83,9 @@ func (f *firstLetter) UnmarshalText(b []byte) error {
 func TestJSONMethodsChangeNothingInSilence(t *testing.T) {
 	arrivesWhole(t, &jsonList[int64]{[]int64{1<<53 + 1}})
 	type number any
-	if _, said, err := send(thisBuild, &jsonList[number]{[]number{1}}); !strings.Contains(said, "arrive changed") {
-		t.Errorf("an int that becomes a float64: warned %q, %v", said, err)
-	}
-	if _, said, err := send(thisBuild, &firstLetter{"word"}); !strings.Contains(said, "arrives changed") {
-		t.Errorf("a decoder that loses something: warned %q, %v", said, err)
-	}
+	arrivesWhole(t, &jsonList[number]{[]number{1.5, "text"}})
+	isRefused(t, &jsonList[number]{[]number{1}}, "would change the value")
+	isRefused(t, &firstLetter{"word"}, "would change the value")
 	unreadable := &jsonList[error]{[]error{&CountMismatchError{}}}
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&unreadable).Elem()); err == nil {
 		t.Error("a value was sent that its receiver cannot read")

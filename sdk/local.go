@@ -12,7 +12,7 @@ import (
 
 // localHost lets a value be encoded and decoded within one process. Refs need no session: they stay as they are.
 type localHost struct {
-	encoder
+	valueHost
 	links []reflect.Value
 }
 
@@ -40,11 +40,8 @@ func (c *codec) asReceived(p unsafe.Pointer) error {
 }
 
 // copyValue stores at to what another process would receive for the value at from. They may be the same.
-func (c *codec) copyValue(to, from unsafe.Pointer) error { return c.copyAtDepth(to, from, 0) }
-
-func (c *codec) copyAtDepth(to, from unsafe.Pointer, depth int) error {
-	host := &localHost{encoder: encoder{depth: depth}}
-	defer host.letGo()
+func (c *codec) copyValue(to, from unsafe.Pointer) error {
+	host := new(localHost)
 	b, err := (&govalue.Encoder{Host: host}).Append(nil, c.plan, from)
 	reflect.NewAt(c.typ, to).Elem().SetZero()
 	if err != nil {

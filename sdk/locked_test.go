@@ -51,9 +51,9 @@ var _ = RegisterCodec(
 func TestTheTrialOfJSONMethodsReadsNoField(t *testing.T) {
 	nested := map[string][]*lockedByJSON{"sets": {{of: map[string]int{"a": 1, "busy": 1}}}}
 	for _, who := range []readers{thisBuild, anyBuild} {
-		got, said, err := send(who, nested)
-		if err != nil || said != "" || len(got["sets"][0].of) != 1 {
-			t.Errorf("readers %d: got %v, %v; warned %q", who, got, err, said)
+		got, err := send(who, nested)
+		if err != nil || len(got["sets"][0].of) != 1 {
+			t.Errorf("readers %d: got %v, %v", who, got, err)
 		}
 	}
 }
@@ -76,19 +76,7 @@ func TestTheCBOROfALockedValueComesFromItsMethods(t *testing.T) {
 	}
 }
 
-type unregisteredName string
-
-func (n unregisteredName) String() string { return string(n) }
-
-func TestALockedValueThatCannotBeCopiedIsStillSent(t *testing.T) {
-	type event struct {
-		Counts *lockedByGob
-		Name   interface{ String() string }
-	}
-	if _, _, err := send(thisBuild, []any{event{&lockedByGob{}, unregisteredName("a")}}); err != nil {
-		t.Error(err)
-	}
-}
+func init() { RegisterType[lockedByGob]() }
 
 func TestAValueWithoutExportedFieldsIsNotCopiedForCBOR(t *testing.T) {
 	if codecFor(reflect.TypeFor[*lockedByJSON]()).plan.Survey().Locked {
@@ -101,6 +89,7 @@ func TestACycleBesideALockedValueIsAnError(t *testing.T) {
 		Counts *lockedByGob
 		Next   any
 	}
+	RegisterType[node]()
 	n := &node{Counts: &lockedByGob{}}
 	n.Next = n
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&[]any{n}).Elem()); err == nil {
@@ -115,11 +104,9 @@ func TestALockedValueInsideUnregisteredTypesIsReadByItsMethods(t *testing.T) {
 	}
 	counts := &lockedByGob{Of: map[string]int{"a": 1, "busy": 1}}
 	for _, value := range []any{report{counts, 1}, report{nil, map[string]any{"inner": []report{{Counts: counts}}}}} {
-		for _, who := range []readers{thisBuild, anyBuild, olderBuild, pythonCode} {
-			_, b, err := encodeFor(who, reflect.ValueOf(&value).Elem())
-			if err != nil || bytes.Contains(b, []byte("busy")) || !bytes.Contains(b, []byte("Of")) {
-				t.Errorf("readers %d: %q, %v", who, b, err)
-			}
+		_, b, err := encodeFor(pythonCode, reflect.ValueOf(&value).Elem())
+		if err != nil || bytes.Contains(b, []byte("busy")) || !bytes.Contains(b, []byte("Of")) {
+			t.Errorf("%q, %v", b, err)
 		}
 	}
 }
@@ -135,6 +122,7 @@ var _ = RegisterCodec(
 
 func TestACycleThroughALockedValueIsAnError(t *testing.T) {
 	type parent struct{ Left, Right any }
+	RegisterType[parent]()
 	bag := &lockedBag{Of: map[string]any{}}
 	bag.Of["parent"] = &parent{bag, bag}
 	if _, _, err := encodeFor(thisBuild, reflect.ValueOf(&bag).Elem()); err == nil {

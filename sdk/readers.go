@@ -14,7 +14,7 @@ type readers uint8
 const (
 	thisBuild  readers = iota // Go's encoding
 	anyBuild                  // CBOR, or a pair if CBOR would lose something
-	olderBuild                // CBOR, and a warning if that may lose something
+	olderBuild                // CBOR, which is all that a stored job of a release before 0.5.0 reads
 	pythonCode                // CBOR, by the mapping that the manual gives
 )
 

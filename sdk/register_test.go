@@ -27,7 +27,7 @@ type method struct{ n int }
 
 func (m method) call(context.Context) (int, error) { return m.n, nil }
 
-type hidden struct{ mu sync.Mutex } //nolint:unused // it is about the type, which nobody makes
+type hidden struct{ once sync.Once } //nolint:unused // it is about the type, which nobody makes
 
 func chanFn(context.Context, chan int) (int, error)            { return 0, nil }
 func funcFn(context.Context) (struct{ F func() }, error)       { return struct{ F func() }{}, nil }

@@ -22,7 +22,7 @@ func RegisterType[T any]() {
 }
 
 // RegisterCodec has values of type T travel between Go processes as what encode makes of them. Use it for a type
-// of another package whose data is in unexported fields. S can be any type that can be sent. T may be a pointer
+// of another package that cannot be sent as it is. S can be any type that can be sent. T may be a pointer
 // or an interface; nil then arrives as nil, without a call of either function.
 //
 // Call it before any remote function with that type is registered, or it panics. Its result means nothing, and
@@ -55,7 +55,7 @@ func RegisterZone(zone *time.Location) *time.Location {
 // valueHost is the part of a govalue.Host that needs no state.
 type valueHost struct{}
 
-// valueHints prints the warnings about values. They belong to the process, since Local has no session.
+// valueHints prints the hints about values. They belong to the process, since Local has no session.
 var valueHints hints
 
 // Warn prints a text once.
@@ -81,7 +81,7 @@ func (valueHost) DecodeLink(b []byte, link any) error {
 	return ref.UnmarshalCBOR(b)
 }
 
-// DecodeUntyped reads what encoder.EncodeUntyped wrote.
+// DecodeUntyped reads CBOR as plain maps, slices and numbers.
 func (valueHost) DecodeUntyped(b []byte) (v any, err error) {
 	err = unmarshal(b, reflect.ValueOf(&v))
 	return v, err

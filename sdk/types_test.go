@@ -8,7 +8,6 @@ import (
 	"image"
 	"io"
 	"io/fs"
-	"maps"
 	"math/big"
 	"net/netip"
 	"net/url"
@@ -38,26 +37,20 @@ func difference(want, got any) string {
 		cmp.Comparer(func(x, y *structpb.Struct) bool { return proto.Equal(x, y) }))
 }
 
-// send returns what arrives of v, and the warnings.
-func send[T any](who readers, v T) (got T, warnings string, err error) {
-	valueHints.mu.Lock()
-	clear(valueHints.told)
-	valueHints.mu.Unlock()
+// send returns what arrives of v.
+func send[T any](who readers, v T) (got T, err error) {
 	f, b, err := encodeFor(who, reflect.ValueOf(&v).Elem())
 	if err == nil {
 		err = codecOf[T]().decode(unsafe.Pointer(&got), f, b, true)
 	}
-	valueHints.mu.Lock()
-	defer valueHints.mu.Unlock()
-	return got, strings.Join(slices.Sorted(maps.Keys(valueHints.told)), "\n"), err
+	return got, err
 }
 
-func arrivesAs[T any](t *testing.T, v, want T, warning string) {
+func arrivesAs[T any](t *testing.T, v, want T) {
 	t.Helper()
 	for _, who := range []readers{thisBuild, anyBuild} {
-		got, said, err := send(who, v)
-		if err != nil || !strings.Contains(said, warning) || (said == "") != (warning == "") {
-			t.Errorf("%T, readers %d: %v; warned %q, want %q", v, who, err, said, warning)
+		if got, err := send(who, v); err != nil {
+			t.Errorf("%T, readers %d: %v", v, who, err)
 		} else if diff := difference(want, got); diff != "" {
 			t.Errorf("%T, readers %d:\n%s", v, who, diff)
 		}
@@ -66,7 +59,20 @@ func arrivesAs[T any](t *testing.T, v, want T, warning string) {
 
 func arrivesWhole[T any](t *testing.T, v T) {
 	t.Helper()
-	arrivesAs(t, v, v, "")
+	arrivesAs(t, v, v)
+}
+
+// isRefused checks that v cannot be sent to these readers, by default the Go programs, and what the error says.
+func isRefused[T any](t *testing.T, v T, want string, to ...readers) {
+	t.Helper()
+	if to == nil {
+		to = []readers{thisBuild, anyBuild}
+	}
+	for _, who := range to {
+		if _, err := send(who, v); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%T, readers %d: got the error %v, want %q", v, who, err, want)
+		}
+	}
 }
 
 type (
@@ -129,7 +135,7 @@ func TestOrdinaryTypesArriveWhole(t *testing.T) {
 	for range 30_000 {
 		list = &decodable{E: list}
 	}
-	if got, _, err := send(anyBuild, list); err != nil || !reflect.DeepEqual(got, list) {
+	if got, err := send(anyBuild, list); err != nil || !reflect.DeepEqual(got, list) {
 		t.Errorf("a long list: %v", err)
 	}
 }
@@ -138,9 +144,9 @@ func TestErrorsInFields(t *testing.T) {
 	_, missing := os.Open("/no such file")
 	failed := &TaskError{Function: "f", Message: "m", failures: causesIn(io.ErrUnexpectedEOF, thisBuild)}
 	sent := fmt.Errorf("row 3: %w", errors.Join(missing, failed, &CountMismatchError{1, 2}))
-	got, said, err := send(thisBuild, []error{sent, io.EOF, nil})
-	if err != nil || said != "" {
-		t.Fatal(said, err)
+	got, err := send(thisBuild, []error{sent, io.EOF, nil})
+	if err != nil {
+		t.Fatal(err)
 	}
 	path, _ := errors.AsType[*fs.PathError](got[0])
 	count, _ := errors.AsType[*CountMismatchError](got[0])
@@ -150,41 +156,6 @@ func TestErrorsInFields(t *testing.T) {
 	}
 	if !slices.Equal(got[1:], []error{io.EOF, nil}) {
 		t.Errorf("%#v", got[1:])
-	}
-}
-
-// Release 0.4.0 has sent all of these without an error.
-func TestWhatIsLeftOutIsNamed(t *testing.T) {
-	type node struct {
-		Parent   *node `json:"-"`
-		Children []*node
-	}
-	root := &node{}
-	root.Children = []*node{{Parent: root}}
-	arrivesAs(t, root, &node{Children: []*node{{}}}, "node.Parent arrives empty")
-	type service struct {
-		Done chan int    `json:"-"`
-		Lock *sync.Mutex `json:"-"`
-		Log  io.Writer   `json:"-"`
-		Name string
-		size int
-	}
-	for _, want := range []string{"service.Done arrives", "service.Lock arrives", "service.Log: it", "service.size"} {
-		arrivesAs(t, service{make(chan int), new(sync.Mutex), os.Stderr, "n", 1}, service{Name: "n"}, want)
-	}
-	type unregistered struct{ X int }
-	type box struct{ Any any }
-	arrivesAs(t, box{unregistered{1}}, box{map[string]any{"X": int64(1)}}, "box.Any: a raygo.unregistered in an any")
-	arrivesAs(t, box{url.EscapeError("x")}, box{errors.New(`invalid URL escape "x"`)}, "RegisterError[url.EscapeError]")
-	type meant struct {
-		Done chan int `cbor:"-"`
-		Name string
-	}
-	arrivesAs(t, meant{make(chan int), "n"}, meant{Name: "n"}, "")
-	for _, who := range []readers{olderBuild, pythonCode} {
-		if _, said, err := send(who, reading{Watts: 1}); err != nil || !strings.Contains(said, "beside its marshaler") {
-			t.Errorf("readers %d: %q, %v", who, said, err)
-		}
 	}
 }
 
@@ -201,7 +172,7 @@ func TestRefusalsHaveThePath(t *testing.T) {
 		"[1].Any[0]: ":                {Any: []any{func() {}}},
 		`: the value contains itself`: {Any: cycle},
 	} {
-		if _, _, err := send(thisBuild, []page{{}, v}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := send(thisBuild, []page{{}, v}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}

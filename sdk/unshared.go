@@ -12,19 +12,19 @@ import (
 
 var errLocked = errors.New("a part of the value has a lock")
 
-// readable returns v as the CBOR library may read it, and visits its refs. If it meets a lock, it calls restart, and
-// visits the refs of a copy instead.
-func (e *encoder) readable(v any, visit func(AnyRef) error, restart func()) (reflect.Value, error) {
-	value := reflect.ValueOf(v)
-	err := linkWalk{visit: visit, stopsAtLock: true}.walk(value, 0)
+// readable returns v as the CBOR library may read it, which is a copy if it has a lock, and records its refs. It fails
+// if CBOR would leave out a field.
+func (e *encoder) readable(v any) (reflect.Value, error) {
+	value, refs := reflect.ValueOf(v), len(e.nested)
+	err := linkWalk{visit: e.collect, stopsAtLock: true, wantsWhole: true}.walk(value, 0)
 	if !errors.Is(err, errLocked) {
 		return value, err
 	}
-	restart()
-	if value, err = unshared(value, e.depth); err != nil {
+	e.nested = e.nested[:refs]
+	if value, err = unshared(value, 0); err != nil {
 		return value, err
 	}
-	return value, walkLinks(value, 0, visit)
+	return value, linkWalk{visit: e.collect, wantsWhole: true}.walk(value, 0)
 }
 
 // unshared returns an addressable copy of v, which shares all parts that lead to no lock.
@@ -42,7 +42,8 @@ func copyUnshared(to, from reflect.Value, depth int) error {
 		to.Set(from)
 		return found
 	case govalue.For(t).IsLocked():
-		return copyLocked(to, addressable(from), depth)
+		copyLocked(to, addressable(from))
+		return nil
 	case t.Kind() == reflect.Struct:
 		return copyFields(to, addressable(from), depth+1)
 	case t.Kind() == reflect.Array:
@@ -63,17 +64,12 @@ func copyUnshared(to, from reflect.Value, depth int) error {
 	return err
 }
 
-// copyLocked has a codec make the copy. An interface in what that sends may lead back here, so the depth goes along.
-func copyLocked(to, from reflect.Value, depth int) error {
-	const levelsOfCodec = 100 // Each turn of a cycle costs a whole encoder.
-	err := codecFor(to.Type()).copyAtDepth(to.Addr().UnsafePointer(), from.Addr().UnsafePointer(), depth+levelsOfCodec)
-	if errors.Is(err, errTooDeep) {
-		return errTooDeep
-	}
+// copyLocked has a codec make the copy.
+func copyLocked(to, from reflect.Value) {
+	err := codecFor(to.Type()).copyValue(to.Addr().UnsafePointer(), from.Addr().UnsafePointer())
 	if err != nil {
 		to.Set(from) // CBOR can send some values that their codecs refuse.
 	}
-	return nil
 }
 
 func addressable(v reflect.Value) reflect.Value {

@@ -30,7 +30,7 @@ func TestHints(t *testing.T) {
 	}{
 		{
 			"bad", "bad", "", []string{
-				"behaviours.lossy.weight arrives empty", "make all calls, then Get",
+				"make all calls, then Get",
 				"10 calls of lengthFn carried the same 262144 bytes", "outside of raygo's calls",
 				"get them in batches",
 			},

@@ -2,7 +2,6 @@ package behaviours
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"os"
 	"path/filepath"
@@ -192,26 +191,10 @@ func TestRefToOwnPut(t *testing.T) {
 	}
 }
 
-// lossy has a field that does not travel, and one that is not meant to.
-type lossy struct {
-	Name   string
-	weight int
-	cached int `cbor:"-"`
-}
-
-var weigh = raygo.Func1(weighFn)
-
-func weighFn(_ context.Context, x lossy) (int, error) { return x.weight + x.cached, nil }
-
 // habitsRole is a driver with the habits that the session itself can see, or
 // without them.
 func habitsRole(ctx context.Context) error {
 	bad := os.Getenv("BEHAVIOURS_HABITS") == "bad"
-	if bad {
-		if w, err := raygo.Get(ctx, weigh.Remote(ctx, lossy{"a", 5, 6})); err != nil || w != 0 {
-			return fmt.Errorf("what does not travel came as %d: %w", w, err)
-		}
-	}
 	var refs []raygo.Ref[time.Duration]
 	for range 120 {
 		refs = append(refs, sleep.Options(raygo.NumCPUs(0)).Remote(ctx, 6*time.Millisecond))

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/tools/go/ast/inspector"
 )
 
-// valueCheck reports the parts of values that cannot be sent, or would arrive empty. It follows the rules of
+// valueCheck reports the parts of values that cannot be sent. It follows the rules of
 // sdk/internal/govalue.
 type valueCheck struct {
 	pass *analysis.Pass
@@ -77,8 +77,7 @@ func (c *valueCheck) name(t types.Type) string {
 }
 
 func (c *valueCheck) visit(t types.Type, path string) {
-	hasCodec := slices.ContainsFunc(c.withCodec, func(other types.Type) bool { return types.Identical(t, other) })
-	if c.seen[t] || hasCodec || encodesItself(t) {
+	if c.seen[t] || c.isSentAsAWhole(t) {
 		return
 	}
 	c.seen[t] = true
@@ -104,31 +103,61 @@ func (c *valueCheck) refuse(t types.Type, path string) {
 		"or tag its field `cbor:\"-\"`", path, c.name(t))
 }
 
-// visitFields names only the first unexported field, since a type of another package may have dozens.
 func (c *valueCheck) visitFields(t types.Type, fields *types.Struct, path string) {
-	reported := false
+	isOpaque := fields.NumFields() > 0 && !slices.ContainsFunc(slices.Collect(fields.Fields()), isVisible)
+	if isOpaque && !c.isPlainData(t, map[types.Type]bool{}) {
+		c.refuse(t, path)
+		return
+	}
 	for i := range fields.NumFields() {
-		switch f := fields.Field(i); {
-		case isExcluded(f, reflect.StructTag(fields.Tag(i))):
-		case isVisible(f):
+		if f := fields.Field(i); !isExcluded(f, reflect.StructTag(fields.Tag(i))) {
 			c.visit(f.Type(), path+"."+f.Name())
-		case !reported:
-			reported = true
-			c.pass.Reportf(c.at.Pos(), "%s: field %s of %s is not exported, so it arrives empty: export it, use "+
-				"raygo.RegisterCodec, or tag it `cbor:\"-\"` if that is intended", path, f.Name(), c.name(t))
 		}
 	}
 }
 
+// isPlainData reports whether t can be a part of a struct without exported fields.
+func (c *valueCheck) isPlainData(t types.Type, seen map[types.Type]bool) bool {
+	if seen[t] || c.isSentAsAWhole(t) {
+		return true
+	}
+	seen[t] = true
+	switch u := t.Underlying().(type) {
+	case *types.Pointer:
+		return c.isSentAsAWhole(u.Elem())
+	case *types.Interface:
+		return u.Empty() || t.String() == "error"
+	case *types.Basic:
+		return u.Kind() != types.Uintptr && u.Kind() != types.UnsafePointer
+	case *types.Chan, *types.Signature:
+		return false
+	case *types.Map:
+		return c.isPlainData(u.Key(), seen) && c.isPlainData(u.Elem(), seen)
+	case interface{ Elem() types.Type }:
+		return c.isPlainData(u.Elem(), seen)
+	case *types.Struct:
+		for i := range u.NumFields() {
+			if !isExcluded(u.Field(i), reflect.StructTag(u.Tag(i))) && !c.isPlainData(u.Field(i).Type(), seen) {
+				return false
+			}
+		}
+	}
+	return !strings.HasPrefix(t.String(), "sync.")
+}
+
+// isSentAsAWhole reports whether the parts of t do not matter.
+func (c *valueCheck) isSentAsAWhole(t types.Type) bool {
+	hasCodec := slices.ContainsFunc(c.withCodec, func(other types.Type) bool { return types.Identical(t, other) })
+	isLock := slices.Contains([]string{"sync.Mutex", "sync.RWMutex", "sync.WaitGroup"}, t.String())
+	return hasCodec || isLock || encodesItself(t)
+}
+
 func isVisible(f *types.Var) bool { return f.Exported() || f.Embedded() }
 
-// isExcluded reports whether a field is left out on purpose.
+// isExcluded reports whether a tag allows to leave a field out.
 func isExcluded(f *types.Var, tag reflect.StructTag) bool {
-	if isVisible(f) {
-		return tag.Get("cbor") == "-"
-	}
 	name, _, _ := strings.Cut(cmp.Or(tag.Get("cbor"), tag.Get("json")), ",")
-	return f.Name() == "_" || name == "-" || tag.Get("raygo") == "-"
+	return f.Name() == "_" || name == "-" || !isVisible(f) && tag.Get("raygo") == "-"
 }
 
 // encodesItself reports whether values of t are encoded by methods of their own, or by the SDK.

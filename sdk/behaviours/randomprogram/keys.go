@@ -14,7 +14,6 @@ import (
 // tally counts keys that different tasks have made.
 type tally struct {
 	Keys map[any]int
-	// Days are in a zone that no process registers, so they equal only each other.
 	Days map[time.Time]int
 }
 
@@ -22,7 +21,7 @@ var (
 	countKeys    = raygo.Func1(countKeysFn, raygo.Strategy(raygo.Spread()))
 	mergeTallies = raygo.Func1(mergeTalliesFn)
 
-	unregisteredZone = time.FixedZone("IST", 19800)
+	india = raygo.RegisterZone(time.FixedZone("IST", 19800))
 )
 
 const tallies, days = 12, 5
@@ -34,7 +33,7 @@ func countKeysFn(_ context.Context, seed uint64) (tally, error) {
 		t.Keys[d.value(keyType).Interface()]++
 	}
 	for day := range days {
-		t.Days[time.Date(2026, 4, 1+day, 0, 0, 0, 0, unregisteredZone)]++
+		t.Days[time.Date(2026, 4, 1+day, 0, 0, 0, 0, india)]++
 	}
 	return t, nil
 }

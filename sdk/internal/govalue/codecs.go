@@ -24,8 +24,8 @@ type codec struct {
 	// encode returns the address of what is sent for the value at p. decode does the reverse.
 	encode func(p unsafe.Pointer) (sent unsafe.Pointer, err error)
 	decode func(sent, p unsafe.Pointer) error
-	// verify checks that decode can restore a value from what is sent. It is nil if the codec is trusted.
-	verify func(host Host, sent unsafe.Pointer) error
+	// verify checks that decode restores the value at p from what is sent. It is nil if the codec is trusted.
+	verify func(p, sent unsafe.Pointer) error
 }
 
 var codecs sync.Map // reflect.Type to the *codec that was registered for it
@@ -230,7 +230,8 @@ func (plan *Plan) useCodec(c *codec) {
 	skipsNil := canBeNil(plan.typ) && !c.asInCBOR
 	varies := c.variationOf(plan.typ)
 	// The mutex in a protobuf message only keeps it from being copied.
-	plan.isLocked = !c.asInCBOR && c.name != "protobuf" && hasLock(plan.typ, "", map[reflect.Type]bool{}) &&
+	plan.isMessage = c.name == "protobuf"
+	plan.isLocked = !c.asInCBOR && !plan.isMessage && hasLock(plan.typ, "", map[reflect.Type]bool{}) &&
 		showsContainer(plan.typ, map[reflect.Type]bool{})
 	plan.encode = func(e *Encoder, p unsafe.Pointer) error {
 		if skipsNil && plan.at(p).IsNil() {
@@ -249,7 +250,7 @@ func (plan *Plan) useCodec(c *codec) {
 		err := plan.guard(func() (err error) {
 			sent, err = c.encode(p)
 			if err == nil && c.verify != nil {
-				err = c.verify(e.Host, sent)
+				err = c.verify(p, sent)
 			}
 			return err
 		})

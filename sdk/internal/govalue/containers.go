@@ -8,6 +8,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"time"
 	"unsafe"
 )
 
@@ -259,13 +260,15 @@ func (plan *Plan) decodeMap(d *decoder, p unsafe.Pointer) {
 	plan.at(p).Set(m)
 	key, elem := reflect.New(plan.key.typ), reflect.New(plan.elem.typ)
 	alwaysComparable := isScalar(plan.key.typ)
-	hasForeignKeys := false
+	var foreignKey *time.Location
 	for i := 0; i < n && d.err == nil; i++ {
 		key.Elem().SetZero()
 		elem.Elem().SetZero()
 		before := d.foreignTimes
 		plan.key.decode(d, key.UnsafePointer())
-		hasForeignKeys = hasForeignKeys || d.foreignTimes > before
+		if d.foreignTimes > before {
+			foreignKey = d.zone.location
+		}
 		plan.elem.decode(d, elem.UnsafePointer())
 		if !alwaysComparable && !key.Elem().Comparable() {
 			d.check(fmt.Errorf("a key of a %s has lost its type: call raygo.RegisterType for that", plan.typ))
@@ -275,12 +278,12 @@ func (plan *Plan) decodeMap(d *decoder, p unsafe.Pointer) {
 	}
 	if m.Len() < n {
 		d.check(fmt.Errorf("a %s would lose %d of its %d entries, because their keys differ only in what is not "+
-			"sent, such as an unexported field, a time's monotonic reading or the address of its zone: "+
+			"sent, such as a field that a tag leaves out, a time's monotonic reading or the address of its zone: "+
 			"use other keys, such as t.UTC() for a time", plan.typ, n-m.Len(), n))
 	}
-	if hasForeignKeys && d.err == nil {
-		d.host.Warn(fmt.Sprintf("the keys of a %s have times in a zone that is not registered. They equal other "+
-			"times that arrive, but not those that this process makes: use raygo.RegisterZone, or t.UTC()", plan.typ))
+	if foreignKey != nil {
+		d.check(fmt.Errorf("the keys of a %s have times in the zone %q, and would not equal those that this process "+
+			"makes: use t.UTC() as the key, or `var zone = raygo.RegisterZone(…)`", plan.typ, foreignKey))
 	}
 	d.depth--
 }

@@ -1,8 +1,8 @@
 // Package govalue encodes Go values for another Go process, by Go's own rules.
 //
 // Both sides have the same type, so the bytes do not describe it. Each type gets a [Plan] once: a pair of
-// functions that write and read its memory. Unlike gob, it keeps nil apart from empty, a time's zone and the
-// fields beside an embedded marshaler, and it copies slices of plain data in one piece.
+// functions that write and read its memory. Unlike gob, it keeps nil apart from empty, a time's zone, unexported
+// fields and those beside an embedded marshaler, and it copies slices of plain data in one piece.
 //
 // # Format
 //
@@ -15,7 +15,8 @@
 //	string      count · bytes
 //	slice       length · elements. Before 4 KiB or more of flat ones stand a byte n and n zeros, to align them.
 //	map         length · (key · element)…
-//	struct      its fields in order. An optional one follows a byte that says whether it is there.
+//	struct      its base fields in order, and then its extra ones, which are mostly the unexported. An optional
+//	            one follows a byte that says whether it is there. The hash tells whether the value has extra fields.
 //	pointer     0 for nil, or 1 · value. The same goes for what a codec or a marshaler has made of a value.
 //	interface   see dynamic.go
 //	time        see time.go

@@ -1,10 +1,8 @@
 package govalue
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"unsafe"
 )
 
@@ -14,27 +12,8 @@ const (
 	holdsTyped    // a type, as registry.go writes it, and a value
 	holdsSentinel // the name of a registered error
 	holdsError    // a sentError
-	holdsUntyped  // bytes from Host.EncodeUntyped
+	holdsUntyped  // bytes for Host.DecodeUntyped; no longer written
 )
-
-// sentError stands for an error whose type is not registered.
-type sentError struct {
-	Text string
-	// Wraps has the errors inside it, and Matches the sentinels that its method Is accepts.
-	Wraps, Matches []error
-}
-
-func (e *sentError) Error() string        { return e.Text }
-func (e *sentError) Is(target error) bool { return slices.Contains(e.Matches, target) }
-
-// The two ways to wrap errors. errors.Unwrap knows only the first.
-type (
-	wrappingError struct{ *sentError }
-	joinedError   struct{ *sentError }
-)
-
-func (e wrappingError) Unwrap() error { return e.Wraps[0] }
-func (e joinedError) Unwrap() []error { return e.Wraps }
 
 func (plan *Plan) encodeInterface(e *Encoder, p unsafe.Pointer) error {
 	v := plan.at(p).Elem()
@@ -76,20 +55,11 @@ func (plan *Plan) encodeHeld(e *Encoder, v reflect.Value) error {
 		return held.encodeValue(e, v)
 	}
 	e.buf = e.buf[:start]
-	switch {
-	case isError && reflect.TypeFor[error]().Implements(plan.typ):
+	if isError && reflect.TypeFor[error]().Implements(plan.typ) {
 		return e.encodeError(failure)
-	case plan.typ.NumMethod() > 0 || e.inOptional:
-		return fmt.Errorf("the interface holds a %s, which is not registered: "+
-			"call raygo.RegisterType[%[1]s]() in an init function, or raygo.RegisterCodec", t)
 	}
-	b, err := e.Host.EncodeUntyped(v.Interface())
-	e.byte(holdsUntyped)
-	e.bytes(b)
-	e.vary(start, variesInOrder)
-	e.warn(t, "a %s in an any loses its type, and arrives as plain maps, slices and numbers: "+
-		"call raygo.RegisterType[%[1]s]() in an init function", t)
-	return err
+	return fmt.Errorf("the interface holds a %s, which is not registered: call raygo.RegisterType[%[1]s]() in an "+
+		"init function, or tag the field `cbor:\"-\"` if the receiver does not need it", t)
 }
 
 func keepsTypeInCBOR(v reflect.Value) bool {
@@ -109,44 +79,6 @@ func sentinelName(host Host, err error) (string, bool) {
 		}
 	}
 	return "", false
-}
-
-// encodeError writes the text of an error, and what errors.Is and errors.As would find in it.
-func (e *Encoder) encodeError(failure error) error {
-	var sent sentError
-	t := reflect.TypeOf(failure)
-	err := For(t).guard(func() error {
-		sent = describeError(e.Host, failure)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if !slices.Contains([]string{"errors", "fmt", sdkPath, ownPath}, pointee(t).PkgPath()) {
-		e.warn(t, "an error of type %s arrives as its text and the errors that it wraps: "+
-			"to keep its type, call raygo.RegisterError[%[1]s]() in an init function", t)
-	}
-	e.beyondCBOR("an error")
-	e.byte(holdsError)
-	return For(reflect.TypeFor[sentError]()).encode(e, unsafe.Pointer(&sent))
-}
-
-func describeError(host Host, failure any) sentError {
-	sent := sentError{Text: failure.(error).Error()}
-	switch wrapper := failure.(type) {
-	case interface{ Unwrap() error }:
-		sent.Wraps = []error{wrapper.Unwrap()}
-	case interface{ Unwrap() []error }:
-		sent.Wraps = wrapper.Unwrap()
-	}
-	if matcher, ok := failure.(interface{ Is(error) bool }); ok {
-		for _, sentinel := range host.Sentinels() {
-			if matcher.Is(sentinel) {
-				sent.Matches = append(sent.Matches, sentinel)
-			}
-		}
-	}
-	return sent
 }
 
 func (plan *Plan) decodeInterface(d *decoder, p unsafe.Pointer) {
@@ -169,7 +101,11 @@ func (plan *Plan) decodeInterface(d *decoder, p unsafe.Pointer) {
 func (d *decoder) held(holds byte) reflect.Value {
 	switch holds {
 	case holdsTyped:
-		return For(d.readType(0)).decodeValue(d)
+		outer := d.lacksExtras
+		d.lacksExtras = false // The name of the type tells.
+		v := For(d.readType(0)).decodeValue(d)
+		d.lacksExtras = outer
+		return v
 	case holdsSentinel:
 		return reflect.ValueOf(d.sentinel())
 	case holdsError:
@@ -193,16 +129,4 @@ func (d *decoder) sentinel() error {
 	d.check(fmt.Errorf("this process has not registered the error %q: "+
 		"call raygo.RegisterSentinel in a package-level variable", wanted))
 	return nil
-}
-
-func (d *decoder) sentError() error {
-	sent := new(sentError)
-	For(reflect.TypeFor[sentError]()).decode(d, unsafe.Pointer(sent))
-	switch {
-	case len(sent.Wraps) == 1:
-		return wrappingError{sent}
-	case len(sent.Wraps)+len(sent.Matches) > 0:
-		return joinedError{sent}
-	}
-	return errors.New(sent.Text)
 }

@@ -26,6 +26,12 @@ type Plan struct {
 	beyondCBOR bool
 	// isLocked says that the type has a lock, and a codec that the CBOR library does not call.
 	isLocked bool
+	// isMessage says that the type is a protobuf message that encodes itself.
+	isMessage bool
+	// lostInCBOR is why CBOR keeps no value of the struct. It leaves out hiddenFromCBOR, which is a loss unless they
+	// are zero.
+	lostInCBOR     error
+	hiddenFromCBOR []field
 
 	// key and elem are the parts of a container. elem is also the type that a codec sends.
 	key, elem *Plan
@@ -72,6 +78,8 @@ func (made planner) plan(t reflect.Type) *Plan {
 		plan.useCodec(codec)
 	case IsLink(t):
 		plan.useLink()
+	case isLock(t):
+		plan.useLock()
 	case isTime(t):
 		plan.name, plan.encode, plan.decode, plan.beyondCBOR = "time", encodeTime, decodeTime, t != typeTime
 	default:
@@ -134,8 +142,8 @@ func refusalOf(t reflect.Type) string {
 	case reflect.Chan, reflect.Func, reflect.UnsafePointer, reflect.Uintptr:
 		return fmt.Sprintf("a %s cannot be sent to another process", t.Kind())
 	case reflect.Struct:
-		if visible, hidden := countFields(t); visible == 0 && hidden > 0 {
-			return fmt.Sprintf("struct %s has no exported fields, so none of its data would be sent: "+
+		if isOpaque(t) && !isPlainData(t, map[reflect.Type]bool{}) {
+			return fmt.Sprintf("struct %s has no exported fields, and holds more than plain data: "+
 				"put `var _ = raygo.RegisterCodec(encode, decode)` for it above the functions that use it", t)
 		}
 	}
@@ -164,11 +172,8 @@ func isScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kin
 // isSpecial reports whether t is sent by other means than its structure.
 func isSpecial(t reflect.Type) bool { return IsLink(t) || isTime(t) || codecOf(t) != nil }
 
-// The import paths of this package and of the SDK.
-var (
-	ownPath = reflect.TypeFor[Plan]().PkgPath()
-	sdkPath = strings.TrimSuffix(ownPath, "/internal/govalue")
-)
+// sdkPath is the import path of the SDK.
+var sdkPath = strings.TrimSuffix(reflect.TypeFor[Plan]().PkgPath(), "/internal/govalue")
 
 // IsLink reports whether t is one of the SDK's types that stand for an object. One that embeds them is not.
 func IsLink(t reflect.Type) bool {

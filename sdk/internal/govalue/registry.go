@@ -22,6 +22,8 @@ const (
 var registry struct {
 	// byName has a reflect.Type for each name, or nil if several types have it.
 	byName sync.Map
+	// byBaseName is the same for the names that types with extra fields have without those.
+	byBaseName sync.Map
 	// names has the name of each registered type.
 	names sync.Map
 }
@@ -59,7 +61,11 @@ func Register(t reflect.Type) error {
 		if isKnown || !needsName {
 			continue
 		}
-		enroll(t, fmt.Sprintf("%s %x", NameOf(t), hashWithPackage(part)))
+		hashes := part.Survey()
+		enroll(t, nameWithHash(t, hashes.hash))
+		if hashes.baseHash != hashes.hash {
+			addName(&registry.byBaseName, nameWithHash(t, hashes.baseHash), t)
+		}
 		if IsLink(t) && strings.HasPrefix(t.Name(), "Ref[") { // Its first field is a [0]*T.
 			_ = Register(t.Field(0).Type.Elem().Elem()) // If that cannot be sent, its Put or its task says so.
 		}
@@ -67,15 +73,19 @@ func Register(t reflect.Type) error {
 	return nil
 }
 
-// hashWithPackage tells apart types of one name: those of two packages, and those of two builds.
-func hashWithPackage(plan *Plan) uint32 {
-	return crc32.Checksum(append([]byte(pointee(plan.typ).PkgPath()), plan.Survey().hash[:]...), castagnoli)
+// nameWithHash tells apart types of one name: those of two packages, and those of two builds.
+func nameWithHash(t reflect.Type, hash typeHash) string {
+	return fmt.Sprintf("%s %x", NameOf(t), crc32.Checksum(append([]byte(pointee(t).PkgPath()), hash[:]...), castagnoli))
 }
 
 func enroll(t reflect.Type, name string) {
 	registry.names.Store(t, name)
-	if other, _ := registry.byName.LoadOrStore(name, t); other != t {
-		registry.byName.Store(name, nil)
+	addName(&registry.byName, name, t)
+}
+
+func addName(table *sync.Map, name string, t reflect.Type) {
+	if other, _ := table.LoadOrStore(name, t); other != t {
+		table.Store(name, nil)
 	}
 }
 
@@ -121,6 +131,10 @@ func (d *decoder) readType(depth int) reflect.Type {
 	case kind == namedType:
 		name := string(d.bytes())
 		if t, _ := registry.byName.Load(name); t != nil {
+			return t.(reflect.Type)
+		}
+		if t, _ := registry.byBaseName.Load(name); t != nil {
+			d.lacksExtras = true
 			return t.(reflect.Type)
 		}
 		d.check(fmt.Errorf("an interface holds the type %s, but %w", name, ErrUnknownType))

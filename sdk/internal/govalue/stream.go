@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -27,18 +26,15 @@ type EncodingHost interface {
 	Host
 	// EncodeLink encodes the Ref, Actor or Stream to which link points.
 	EncodeLink(link any) ([]byte, error)
-	// EncodeUntyped encodes a value in an any whose type the reader cannot know.
-	EncodeUntyped(v any) ([]byte, error)
 }
 
 // Host is the part of an EncodingHost that decoding needs.
 type Host interface {
 	DecodeLink(b []byte, link any) error
+	// DecodeUntyped reads the CBOR as which releases up to 0.7.0 have stored an unregistered type in an any.
 	DecodeUntyped(b []byte) (any, error)
 	// Sentinels yields the errors that keep their identity, with their names.
 	Sentinels() iter.Seq2[string, error]
-	// Warn tells the user that a value does not arrive whole. The same text may come many times.
-	Warn(text string)
 }
 
 // Encoder writes values. It is not safe for concurrent use.
@@ -63,10 +59,10 @@ type Encoder struct {
 	depth int
 	// path has what was entered at each level, up to depth. Its length is the greatest depth so far.
 	path []mark
-	// inMap says that bytes may still be moved, and inOptional that an enclosing field absorbs errors.
-	inMap, inOptional bool
-	// notes has the warnings about this value, at most one for each type.
-	notes []note
+	// inMap says that bytes may still be moved, and inTagged that an enclosing field absorbs errors.
+	inMap, inTagged bool
+	// inError says that the value is that of an ErrorIdentity.
+	inError bool
 }
 
 // mark identifies a pointer, a slice or a map. One without a target stands for any other level.
@@ -74,11 +70,6 @@ type mark struct {
 	plan   *Plan
 	target unsafe.Pointer
 	length int
-}
-
-type note struct {
-	about reflect.Type
-	*pathError
 }
 
 // Append writes the value at p, which has the plan's type, at the end of b.
@@ -92,7 +83,7 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 	e.buf = append(append(b, Magic), survey.hash[:]...)
 	e.account(survey)
 	err := plan.encode(e, p)
-	out, notes := e.buf, e.notes
+	out := e.buf
 	clear(e.path)
 	*e = Encoder{
 		Host: e.Host, BeyondCBOR: e.BeyondCBOR, Varies: e.Varies, Locked: e.Locked, Unsteady: e.Unsteady,
@@ -101,9 +92,6 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 	if err != nil {
 		return b, within(plan.typ.String(), err)
 	}
-	for _, n := range notes {
-		e.Host.Warn(within(plan.typ.String(), n.pathError).Error())
-	}
 	return out, nil
 }
 
@@ -111,9 +99,6 @@ func (e *Encoder) Append(b []byte, plan *Plan, p unsafe.Pointer) ([]byte, error)
 func (e *Encoder) account(survey *Survey) {
 	e.beyondCBOR(survey.beyondCBOR)
 	e.Locked = e.Locked || survey.Locked
-	for _, text := range survey.Omitted {
-		e.Host.Warn(text)
-	}
 }
 
 func (e *Encoder) beyondCBOR(what string) {
@@ -122,15 +107,8 @@ func (e *Encoder) beyondCBOR(what string) {
 	}
 }
 
-// warn notes a warning. The enclosing structs add its path.
-func (e *Encoder) warn(about reflect.Type, format string, args ...any) {
-	if !slices.ContainsFunc(e.notes, func(n note) bool { return n.about == about }) {
-		e.notes = append(e.notes, note{about, &pathError{err: fmt.Errorf(format, args...)}})
-	}
-}
-
 var (
-	errCycle = errors.New("the value contains itself")
+	errCycle = errors.New("the value contains itself: tag the field that leads back `cbor:\"-\"`")
 	errDepth = fmt.Errorf("the value nests deeper than %d levels, or contains itself", maxDepth)
 	errShort = errors.New("the value is cut short or damaged")
 )
@@ -147,7 +125,7 @@ func (e *Encoder) enter(m mark) error {
 	}
 	e.path = append(e.path, m)
 	if e.depth >= 16 && e.depth&(e.depth-1) == 0 && repeats(e.path) { // Rare looks keep this cheap.
-		e.path = e.path[:e.depth-1] // An optional field may absorb the error, and the next cycle must be found too.
+		e.path = e.path[:e.depth-1] // A tagged field may absorb the error, and the next cycle must be found too.
 		return errCycle
 	}
 	if e.depth > cborDepth {
@@ -227,6 +205,8 @@ type decoder struct {
 	zone      lastZone
 	// foreignTimes counts the times so far whose zone is not the program's own.
 	foreignTimes int
+	// lacksExtras says that the structs in the input have only their base fields.
+	lacksExtras bool
 }
 
 // ErrOtherType means that a value was written as a type with another structure.
@@ -240,10 +220,10 @@ func (plan *Plan) Decode(host Host, b []byte, p unsafe.Pointer, owned bool) erro
 		return survey.Refused
 	case len(b) < headSize || b[0] != Magic:
 		return errShort
-	case typeHash(b[1:]) != survey.hash:
+	case !survey.describes(typeHash(b[1:])):
 		return ErrOtherType
 	}
-	d := &decoder{host: host, rest: b[headSize:]}
+	d := &decoder{host: host, rest: b[headSize:], lacksExtras: typeHash(b[1:]) != survey.hash}
 	if owned { // A small slice must not keep a large input alive.
 		d.shareFrom = max(alignFrom, len(b)/8)
 	}

@@ -11,14 +11,27 @@ import (
 // field is a field of a struct that no tag excludes.
 type field struct {
 	name   string
+	typ    reflect.Type
+	index  int
 	offset uintptr
-	// plan is nil if the field is not sent. omitted then says why.
-	plan    *Plan
-	omitted string
-	// optional marks a field that releases up to 0.4.0 left out: it is tagged json:"-", or stands beside an
-	// embedded marshaler. Programs keep channels and clients there, so what cannot be sent gives only a warning.
+	role   role
+	// plan is nil if the field is not sent.
+	plan *Plan
+	// optional says that the field follows a byte which tells whether it is there.
 	optional bool
+	// isTagged marks a field with the tag json:"-". It is sent if it can be, and is otherwise left out as it asks.
+	isTagged bool
 }
+
+// role says how a field is sent.
+type role uint8
+
+const (
+	base       role = iota
+	extra           // after the base fields; releases up to 0.7.0 left it out
+	mustBeZero      // its type cannot be sent
+	skipped         // it has no data, or a tag allows to leave it out
+)
 
 func tagName(tag string) string {
 	name, _, _ := strings.Cut(tag, ",")
@@ -51,39 +64,69 @@ func countFields(t reflect.Type) (visible, hidden int) {
 	return visible, hidden
 }
 
+// isOptional reports whether CBOR, and so releases up to 0.4.0, leave out an exported field of the struct t.
+func isOptional(t reflect.Type, f *reflect.StructField) bool {
+	isMarshaler := f.Anonymous && hasCBORMethod(f.Type)
+	return tagName(cborTag(f)) == "-" || hasCBORMethod(t) && !isMarshaler
+}
+
+// roleOf decides how a field of the struct t is sent. Which fields are base fields is a part of the stored format.
+func roleOf(t reflect.Type, f *reflect.StructField) role {
+	isTagged := tagName(cborTag(f)) == "-"
+	var backTo reflect.Type
+	if isTagged { // Such a field of the struct's own type usually points to its parent.
+		backTo = t
+	}
+	switch {
+	case isLock(f.Type):
+		return skipped
+	case !isHidden(f) && (!isOptional(t, f) || isAllExported(f.Type, backTo, map[reflect.Type]bool{})):
+		return base
+	case isTagged || hasNoData(t, f):
+		return skipped
+	case isSendable(f.Type, map[reflect.Type]bool{}):
+		return extra
+	}
+	return mustBeZero
+}
+
 func (made planner) useStruct(plan *Plan) {
 	t := plan.typ
-	var sent []field
+	var bases, extras []field
 	for f := range t.Fields() {
 		if isExcluded(&f) {
 			continue
 		}
 		tag := cborTag(&f)
-		isMarshaler := f.Anonymous && hasCBORMethod(f.Type)
-		next := field{name: f.Name, offset: f.Offset, optional: tagName(tag) == "-" || hasCBORMethod(t) && !isMarshaler}
-		var backTo reflect.Type
-		if tagName(tag) == "-" { // Such a field of the struct's own type usually points to its parent.
-			backTo = t
+		next := field{
+			name: f.Name, typ: f.Type, index: f.Index[0], offset: f.Offset, role: roleOf(t, &f),
+			isTagged: tagName(tag) == "-",
 		}
-		switch {
-		case isHidden(&f):
-			next.omitted = "is not exported"
-		case next.optional && !isWhole(f.Type, backTo, map[reflect.Type]bool{}):
-			next.omitted = "cannot be sent whole, or may lead back to its struct"
-		default:
-			next.plan = made.plan(f.Type)
-			sent = append(sent, next)
+		switch next.role {
+		case base:
+			next.plan, next.optional = made.plan(f.Type), isOptional(t, &f)
+			bases = append(bases, next)
 			mayVanish := strings.Contains(tag, ",omit") && !isScalar(f.Type) ||
 				f.Anonymous && (f.Type.Kind() != reflect.Struct || isSpecial(f.Type))
 			plan.beyondCBOR = plan.beyondCBOR || next.optional || mayVanish
+		case extra: // A marshaler may refuse the zero value of a field that the program has never set.
+			next.plan, next.optional = made.plan(f.Type), codecOf(f.Type) != nil
+			extras, plan.beyondCBOR = append(extras, next), true
+		case mustBeZero:
+			extras = append(extras, next)
+		case skipped:
 		}
 		plan.fields = append(plan.fields, next)
 	}
+	plan.noteLossesInCBOR()
 	if f := flatOf(t); f != nil {
 		plan.useFlat(f)
 		return
 	}
-	plan.useFields(sent)
+	plan.useFields(bases)
+	if extras != nil {
+		plan.useExtras(extras)
+	}
 }
 
 func (plan *Plan) useFields(fields []field) {
@@ -94,17 +137,17 @@ func (plan *Plan) useFields(fields []field) {
 			e.byte(0)
 		}
 		for i := range fields {
-			f, noted := &fields[i], len(e.notes)
-			if f.optional {
-				err = f.plan.encodeOptional(e, unsafe.Add(p, f.offset))
-			} else {
+			switch f := &fields[i]; {
+			case !f.optional:
+				err = f.plan.encode(e, unsafe.Add(p, f.offset))
+			case f.isTagged:
+				err = f.plan.encodeIfPossible(e, unsafe.Add(p, f.offset))
+			default:
+				e.byte(1)
 				err = f.plan.encode(e, unsafe.Add(p, f.offset))
 			}
 			if err != nil {
-				return within("."+f.name, err)
-			}
-			for _, n := range e.notes[noted:] {
-				n.steps = append(n.steps, "."+f.name)
+				return within("."+fields[i].name, err)
 			}
 		}
 		return nil
@@ -121,29 +164,25 @@ func (plan *Plan) useFields(fields []field) {
 	}
 }
 
-// encodeOptional writes a field, or else that it is absent. Only the outermost such field absorbs an error, so
+// encodeIfPossible writes a field, or else that it is absent. Only the outermost such field absorbs an error, so
 // that no part of a cycle is sent.
-func (plan *Plan) encodeOptional(e *Encoder, p unsafe.Pointer) error {
-	start, depth, inMap, noted := len(e.buf), e.depth, e.inMap, len(e.notes)
+func (plan *Plan) encodeIfPossible(e *Encoder, p unsafe.Pointer) error {
+	start, depth, inMap := len(e.buf), e.depth, e.inMap
 	e.byte(1)
-	if e.inOptional {
+	if e.inTagged {
 		return plan.encode(e, p)
 	}
-	e.inOptional = true
+	e.inTagged = true
 	err := plan.encode(e, p)
-	e.inOptional = false
+	e.inTagged = false
 	if err != nil {
-		e.buf, e.depth, e.inMap, e.notes = append(e.buf[:start], 0), depth, inMap, e.notes[:noted]
-		if at, ok := err.(*pathError); ok { //nolint:errorlint // as in within
-			err = at.err // The inner path has indexes, which would make each warning a new one.
-		}
-		e.warn(plan.typ, "it arrives empty; tag it `cbor:\"-\"` if that is intended: %v", err)
+		e.buf, e.depth, e.inMap = append(e.buf[:start], 0), depth, inMap
 	}
 	return nil
 }
 
-// isWhole reports whether all parts of t can be sent, and none of them has the type avoid.
-func isWhole(t, avoid reflect.Type, seen map[reflect.Type]bool) bool {
+// isAllExported reports whether all parts of t are exported and can be sent, and none of them has the type avoid.
+func isAllExported(t, avoid reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || isSpecial(t) {
 		return true
 	}
@@ -153,12 +192,12 @@ func isWhole(t, avoid reflect.Type, seen map[reflect.Type]bool) bool {
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return isWhole(t.Elem(), avoid, seen)
+		return isAllExported(t.Elem(), avoid, seen)
 	case reflect.Map:
-		return isWhole(t.Key(), avoid, seen) && isWhole(t.Elem(), avoid, seen)
+		return isAllExported(t.Key(), avoid, seen) && isAllExported(t.Elem(), avoid, seen)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if !isExcluded(&f) && (isHidden(&f) || !isWhole(f.Type, avoid, seen)) {
+			if !isExcluded(&f) && (isHidden(&f) || !isAllExported(f.Type, avoid, seen)) {
 				return false
 			}
 		}

@@ -17,10 +17,8 @@ const headSize = 1 + len(typeHash{})
 type Survey struct {
 	// Refused says, with the path of the field, why the type cannot be sent. It is nil if it can.
 	Refused error
-	// Omitted has a warning for each field that arrives empty although no tag asks for that.
-	Omitted []string
-	// LostInCBOR names fields that a reader of CBOR never gets, although no tag asks for that, or is empty.
-	LostInCBOR string
+	// NotInCBOR is an ErrNotInCBOR for a field that CBOR may leave out, or nil.
+	NotInCBOR error
 	// Links says that a value may hold refs.
 	Links bool
 	// Locked says that a part has a lock, which only its codec takes. The CBOR library would read its fields without.
@@ -29,7 +27,9 @@ type Survey struct {
 	FitsCBOR bool
 
 	beyondCBOR string
-	hash       typeHash
+	// hash stands for the type's structure. baseHash leaves out the extra fields, as the values do that releases up to
+	// 0.7.0 have stored. The two are equal if there are none.
+	hash, baseHash typeHash
 	// parts has the type and all those inside it.
 	parts []*Plan
 }
@@ -38,19 +38,25 @@ type Survey struct {
 type surveyor struct {
 	Survey
 	numbers   map[*Plan]int
+	paths     []string // of the parts
 	structure strings.Builder
 }
 
 func (plan *Plan) survey() *Survey {
 	s := &surveyor{numbers: map[*Plan]int{}}
 	s.visit(plan, plan.typ.String())
-	sum := sha256.Sum256([]byte(s.structure.String()))
-	s.hash = typeHash(sum[:])
-	s.beyondCBOR = cmp.Or(s.LostInCBOR, s.beyondCBOR)
-	s.FitsCBOR = s.beyondCBOR == "" && s.Omitted == nil && !slices.ContainsFunc(s.parts, func(part *Plan) bool {
+	s.baseHash = s.sum()
+	s.visitExtras()
+	s.hash = s.sum()
+	s.FitsCBOR = s.beyondCBOR == "" && s.NotInCBOR == nil && !slices.ContainsFunc(s.parts, func(part *Plan) bool {
 		return part.typ == typeTime || part.typ.Kind() == reflect.Pointer || part.typ.Kind() == reflect.Interface
 	})
 	return new(s.Survey)
+}
+
+func (s *surveyor) sum() typeHash {
+	sum := sha256.Sum256([]byte(s.structure.String()))
+	return typeHash(sum[:])
 }
 
 func (s *surveyor) visit(plan *Plan, path string) {
@@ -59,7 +65,7 @@ func (s *surveyor) visit(plan *Plan, path string) {
 		return
 	}
 	s.numbers[plan] = len(s.parts)
-	s.parts = append(s.parts, plan)
+	s.parts, s.paths = append(s.parts, plan), append(s.paths, path)
 	t := plan.typ
 	if plan.refusal != "" && s.Refused == nil {
 		s.Refused = fmt.Errorf("%s: %s", path, plan.refusal)
@@ -86,29 +92,37 @@ func (s *surveyor) visit(plan *Plan, path string) {
 }
 
 func (s *surveyor) visitFields(plan *Plan, path string) {
-	if name := repeatedName(plan.typ, map[string]bool{}); name != "" {
-		s.LostInCBOR = cmp.Or(s.LostInCBOR, fmt.Sprintf("the fields of %s that share the name %s", path, name))
+	if s.NotInCBOR == nil {
+		s.NotInCBOR = plan.possibleLossInCBOR()
 	}
-	if len(plan.fields) > 1 && hasCBORMethod(plan.typ) {
-		s.LostInCBOR = cmp.Or(s.LostInCBOR, fmt.Sprintf("the fields of %s beside its marshaler", path))
-	}
-	fmt.Fprint(&s.structure, flatOf(plan.typ) != nil) // A field that is not sent changes how the others are.
+	fmt.Fprint(&s.structure, flatOf(plan.typ) != nil) // Any other field changes how the base fields are sent.
 	for _, f := range plan.fields {
-		if f.plan == nil {
-			s.Omitted = append(s.Omitted, fmt.Sprintf("a struct has a field that %s: %s.%s arrives empty; "+
-				"change that, use raygo.RegisterCodec, or tag it `cbor:\"-\"` if that is intended",
-				f.omitted, strings.TrimLeft(path, "*[]"), f.name))
-			continue
+		if f.role == base {
+			fmt.Fprintf(&s.structure, " %s %t ", f.name, f.optional)
+			s.visit(f.plan, path+"."+f.name)
 		}
-		fmt.Fprintf(&s.structure, " %s %t ", f.name, f.optional)
-		s.visit(f.plan, path+"."+f.name)
 	}
 }
+
+// visitExtras visits the extra fields of all parts, also of those that it finds meanwhile.
+func (s *surveyor) visitExtras() {
+	for i := 0; i < len(s.parts); i++ {
+		for _, f := range s.parts[i].fields {
+			if f.role == extra {
+				fmt.Fprintf(&s.structure, " +%d %s ", i, f.name)
+				s.visit(f.plan, s.paths[i]+"."+f.name)
+			}
+		}
+	}
+}
+
+// describes reports whether a value with this hash can be read as the type.
+func (s *Survey) describes(hash typeHash) bool { return hash == s.hash || hash == s.baseHash }
 
 // TypeOf returns a type that this process has used, and that has the structure of the value in b, or nil.
 func TypeOf(b []byte) reflect.Type {
 	for _, known := range plans.Range {
-		if plan := known.(*Plan); len(b) >= headSize && plan.Survey().hash == typeHash(b[1:]) {
+		if plan := known.(*Plan); len(b) >= headSize && plan.Survey().describes(typeHash(b[1:])) {
 			return plan.typ
 		}
 	}

@@ -47,7 +47,7 @@ func encodeTime(e *Encoder, p unsafe.Pointer) error {
 		flags |= zoneLocal
 	} else if zone != e.zone {
 		e.zone = zone
-		RegisterZone(zone)
+		offerZone(zone)
 	}
 	_, offset := t.Zone()
 	e.byte(flags)
@@ -77,6 +77,9 @@ func decodeTime(d *decoder, p unsafe.Pointer) {
 	encoded = encoded[:len(encoded)-len(d.rest)]
 	if !bytes.Equal(encoded, d.zone.encoded) {
 		d.zone = lastZone{encoded, d.findZone(t, flags, string(name), offset)}
+	}
+	if d.err != nil {
+		return
 	}
 	if d.zone.isForeign {
 		d.foreignTimes++

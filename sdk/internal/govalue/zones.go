@@ -1,12 +1,12 @@
 package govalue
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
 	"time"
+	_ "time/tzdata" // Containers often lack the rules of zones, such as the local one of the driver.
 )
 
 // Go compares the zones of times by their address, so equal keys stay equal only if a process has one
@@ -26,7 +26,7 @@ type knownZone struct {
 	isForeign bool
 }
 
-// maxZones bounds the table. Further zones get a new location in each value, with a warning.
+// maxZones bounds the table. A time in a further zone cannot be read.
 const maxZones = 1 << 14
 
 var zones = struct {
@@ -50,8 +50,18 @@ func RegisterZone(zone *time.Location) *time.Location {
 		return zone
 	}
 	key := keyOfZone(time.Unix(0, 0).In(zone))
-	first, _ := internZone(key, func() knownZone { return knownZone{location: zone} })
-	return cmp.Or(first.location, zone)
+	zones.Lock()
+	defer zones.Unlock()
+	if first := zones.known[key].location; first != nil {
+		zone = first
+	}
+	zones.known[key] = knownZone{location: zone} // The program has the location now, so it is not foreign.
+	return zone
+}
+
+// offerZone has times in a zone that the program sends arrive with its own location, unless another came first.
+func offerZone(zone *time.Location) {
+	internZone(keyOfZone(time.Unix(0, 0).In(zone)), func() knownZone { return knownZone{location: zone} })
 }
 
 // internZone returns the zone with that key, and makes it if there is none. It reports false if the table is full.
@@ -87,8 +97,8 @@ func makeZone(key zoneKey) knownZone {
 	return knownZone{location: location, isForeign: location != again}
 }
 
-// findZone returns the zone for a time t that its writer had at that offset. It is a fixed one if this machine
-// lacks the rules, or has others.
+// findZone returns the zone for a time t that its writer had at that offset. It fails if this machine lacks the rules,
+// or has others.
 func (d *decoder) findZone(t time.Time, flags byte, name string, offset int) knownZone {
 	fits := func(location *time.Location) bool {
 		_, here := t.In(location).Zone()
@@ -101,21 +111,21 @@ func (d *decoder) findZone(t time.Time, flags byte, name string, offset int) kno
 			return knownZone{location: time.Local}
 		}
 	}
-	if hasRules {
-		if zone := d.zoneOf(zoneKey{name: name, hasRules: true}); zone.location != nil && fits(zone.location) {
-			return zone
-		}
-		d.host.Warn(fmt.Sprintf("this machine lacks the time zone %q, or has other rules for it, so times in it "+
-			"arrive with a fixed offset: import _ \"time/tzdata\", and use time.LoadLocation", name))
+	if !hasRules {
+		return d.zoneOf(zoneKey{name: name, offset: offset})
 	}
-	return d.zoneOf(zoneKey{name: name, offset: offset})
+	zone := d.zoneOf(zoneKey{name: name, hasRules: true})
+	if zone.location == nil || !fits(zone.location) {
+		d.check(fmt.Errorf("this machine lacks the time zone %q, or has other rules for it: send t.UTC(), "+
+			"or give all processes the same rules with raygo.RegisterZone", name))
+	}
+	return zone
 }
 
 func (d *decoder) zoneOf(key zoneKey) knownZone {
 	zone, isKept := internZone(key, func() knownZone { return makeZone(key) })
 	if !isKept {
-		d.host.Warn(fmt.Sprintf("this process has met more than %d time zones, so equal times in further ones may "+
-			"differ by == and as keys: use t.UTC() as a key", maxZones))
+		d.check(fmt.Errorf("this process has met more than %d time zones: send t.UTC()", maxZones))
 	}
 	return zone
 }

@@ -21,7 +21,7 @@ func Vet() *cobra.Command {
 		Long: `Check the source of programs that use raygo, as 'go vet' does. It reports code that
 works but wastes the cluster: Get inside the loop that submits, Get of refs one by
 one in submission order, and goroutines that outlive their task. It also reports
-the parts of values that cannot be sent: channels, functions and unexported fields.`,
+the parts of values that cannot be sent: channels, functions and handles.`,
 		Example: "  raygo vet ./...",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {

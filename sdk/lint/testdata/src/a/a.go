@@ -13,7 +13,7 @@ var (
 	Stray  = raygo.Func1(stray)
 	Tidy   = raygo.Func1(tidy)
 	Chan   = raygo.Func1(byChannel)
-	Lossy  = raygo.Func1(lossy) // want `field weight of item is not exported, so it arrives empty`
+	Lossy  = raygo.Func1(lossy) // want `order.Items.done: a chan int cannot` `order.once: a sync.Once cannot`
 	Whole  = raygo.Func1(whole)
 )
 
@@ -22,11 +22,15 @@ func square(_ context.Context, x int) (int, error) { return x * x, nil }
 type item struct {
 	Name   string
 	weight int
+	done   chan int
 }
 
 type order struct {
 	Items []item
 	When  time.Time
+	mu    sync.Mutex
+	once  sync.Once
+	total struct{ sum, n int }
 }
 
 func lossy(_ context.Context, o order) (int, error) { return len(o.Items), nil }

@@ -37,6 +37,7 @@ type job struct {
 type reading struct {
 	time.Time
 	watts int
+	meter chan int
 }
 
 func same[T any](_ context.Context, v T) (T, error) { return v, nil }
@@ -45,10 +46,10 @@ func readings(context.Context) iter.Seq2[reading, error] { return nil }
 
 var (
 	_ = raygo.Func1(same[ordinary])
-	_ = raygo.Func1(same[job]) // want `job.Steps.Run: a func\(\) cannot be sent` `job.Done: a chan int cannot`
-	_ = raygo.Gen0(readings)   // want `field watts of reading is not exported`
+	_ = raygo.Func1(same[job]) // want `job.Steps.Run: a func\(\) cannot be sent`
+	_ = raygo.Gen0(readings)   // want `reading.meter: a chan int cannot`
 )
 
 func put(ctx context.Context) {
-	raygo.Put(ctx, order{}) // want `order.Items: field weight of item`
+	raygo.Put(ctx, order{}) // want `order.Items.done: a chan int` `order.once: a sync.Once`
 }

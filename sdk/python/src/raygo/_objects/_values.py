@@ -243,7 +243,10 @@ def decode(form: int, data: bytes | memoryview, in_place: bool = False) -> Any:
     if form == RAW:
         return bytes(data)
     if form == GO:
-        raise ValueError("only Go can read this value: give Python numbers, text, times, slices, maps and structs")
+        raise ValueError(
+            "only Go can read this value: give Python numbers, text, times, slices, maps and structs, and export each "
+            'field that has data or tag it `cbor:"-"`'
+        )
     if form != BUFFERS:
         raise ValueError(f"a value has the unknown format {form}: a newer raygo wrote it")
     return unpickled(*split_buffers(data, in_place))
