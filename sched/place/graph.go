@@ -76,7 +76,7 @@ func (cl *Class) joinPlan() {
 	name := msg.Family(cl.function, &cl.opts)
 	if pn.functions[name] == nil {
 		pn.functions[name] = &function{
-			running: countByPeer{}, logRuns: map[*peer]float64{}, records: map[*peer]record{},
+			running: map[runningAt]int{}, logRuns: map[*peer]float64{}, records: map[*peer]record{},
 		}
 	}
 	cl.plan, cl.timing = pn, pn.functions[name]

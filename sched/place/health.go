@@ -24,6 +24,7 @@ const (
 
 const (
 	failingAfter = 3
+	runningCallWait = time.Hour
 
 	// sickPauseFirst is the first pause of a sick peer. It is short because errors that are equally likely
 	// everywhere make a peer look sick now and then. The pause doubles as that of a refusal does.
@@ -50,14 +51,19 @@ func (r record) health() health {
 	return failing
 }
 
-// runsAtHealthierPeer reports whether a healthier peer than p runs the function. One that did so less than
+// runsAtHealthierPeer reports whether a healthier peer than p runs a task's function. One that did so less than
 // lastAttemptWait ago counts too, since it may be between two calls.
-func (cl *Class) runsAtHealthierPeer(p *peer) bool {
+//
+// A running call may be waiting for the task. So only those of the task's depth count, which excludes its ancestors,
+// and only until none has ended there for runningCallWait.
+func (cl *Class) runsAtHealthierPeer(t *ready.Ticket, p *peer) bool {
 	f := cl.timing
 	here := f.records[p].health()
 	return here != healthy && cl.hasPeer(func(q *peer) bool {
 		there := f.records[q]
-		return there.health() < here && (f.running[q.id] > 0 || cl.pl.step.Now.Sub(there.endedAt) < lastAttemptWait)
+		sinceEnd := cl.pl.step.Now.Sub(there.endedAt)
+		runs := f.running[runningAt{q.id, t.Depth}] > 0 && min(sinceEnd, cl.age(t)) < runningCallWait
+		return there.health() < here && (runs || sinceEnd < lastAttemptWait)
 	})
 }
 
@@ -83,7 +89,7 @@ func (cl *Class) noteFailure(t *ready.Ticket, p *peer) {
 	}
 	r.endedAt = cl.pl.step.Now
 	cl.timing.records[p] = r
-	if r.health() == sick && cl.runsAtHealthierPeer(p) {
+	if r.health() == sick && cl.runsAtHealthierPeer(t, p) {
 		cl.pauseSick(t, p)
 	}
 }

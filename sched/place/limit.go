@@ -50,29 +50,29 @@ func (cl *Class) MayStart() int {
 // Runs reports whether an executor has a call of the class's function.
 func (cl *Class) Runs() bool { return len(cl.timing.running) > 0 }
 
-// countByPeer has a count for each peer's ID, unless that is 0.
-type countByPeer map[string]int
-
-func (c countByPeer) add(id string, change int) {
-	c[id] += change
-	if c[id] == 0 {
-		delete(c, id)
-	}
+// runningAt is where a call runs, and how deeply it is nested.
+type runningAt struct {
+	peer  string
+	depth int32
 }
 
 // setRunning notes which executor has a task, or with "" that none has. To say the same twice changes nothing.
 func (cl *Class) setRunning(t *ready.Ticket, peer string) {
 	if t.RunsAt != "" {
-		cl.countRunning(t.RunsAt, -1)
+		cl.countRunning(runningAt{t.RunsAt, t.Depth}, -1)
 	}
 	t.RunsAt = peer
 	if peer != "" {
-		cl.countRunning(peer, 1)
+		cl.countRunning(runningAt{peer, t.Depth}, 1)
 	}
 }
 
-func (cl *Class) countRunning(peer string, change int) {
-	cl.timing.running.add(peer, change)
+func (cl *Class) countRunning(at runningAt, change int) {
+	running := cl.timing.running
+	running[at] += change
+	if running[at] == 0 {
+		delete(running, at)
+	}
 	if cl.limit != nil {
 		cl.limit.running += change
 	}

@@ -132,7 +132,7 @@ func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
 
 // withholdsLastAttempt reports whether rule 2 or 3 keeps a task from a peer, even if that peer is idle.
 func (cl *Class) withholdsLastAttempt(t *ready.Ticket, p *peer) bool {
-	return cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(p))
+	return cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(t, p))
 }
 
 // mayRetryAt reports whether the three rules let a retry go to a peer now.

@@ -3,6 +3,7 @@ package place
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
@@ -87,5 +88,26 @@ func TestOneSuccessEndsThePauseOfASickPeer(t *testing.T) {
 	r.cl.noteSuccess(&ready.Ticket{}, a)
 	if !r.cl.runsAt(a) {
 		t.Error("the peer is still paused")
+	}
+}
+
+// The running call may be waiting for the task, and hold the only other slot.
+func TestALastAttemptDoesNotWaitForEverForARunningCall(t *testing.T) {
+	for depth, want := range []time.Duration{0, runningCallWait} {
+		r := newRig(t, 0, raygo.Strategy{})
+		r.define(raygo.Options{MaxRetries: 1})
+		a := r.pl.peers["a"]
+		r.cl.Inherit(&ready.Ticket{Depth: int32(depth)}, "b")
+		r.failAt(a, 1)
+		r.failAt(a, 1)
+		retry := r.failAt(a, 1)
+		retry.Depth = 1
+		var waited time.Duration
+		for ; waited < 2*time.Hour && r.cl.runsAtHealthierPeer(retry, a); waited += time.Minute {
+			r.pass(time.Minute)
+		}
+		if waited != want {
+			t.Errorf("beside a call of depth %d, a task of depth 1 waits for %s", depth, waited)
+		}
 	}
 }

@@ -27,8 +27,8 @@ const (
 type function struct {
 	classes int
 
-	// running counts the calls that executors have.
-	running countByPeer
+	// running counts the calls that executors have. No count is 0.
+	running map[runningAt]int
 
 	// records is empty until an attempt has failed.
 	records map[*peer]record

@@ -311,8 +311,8 @@ func (s *shipper) addContent(m manifest, dir string) error {
 	isInBase := func(base string) bool { return within(dir, base) }
 	if content.err != nil && !slices.ContainsFunc(s.baseFiles, isInBase) {
 		name := relative(s.dir, dir)
-		return fmt.Errorf("the directory %s is not sent, since %w; send it with --basefile %s, "+
-			"or use --workdir if the peers share your file system", name, content.err, quote(name))
+		return fmt.Errorf("the directory %s is not sent, since %w; if the command reads it, add --basefile %s; "+
+			"if it only writes there, name the file, as in %s", name, content.err, quote(name), name+"/{/}")
 	}
 	m.add(content.entries...)
 	return nil

@@ -41,7 +41,8 @@ ATTRIBUTES = {
 # The keywords under which an upgrade sends these.
 SCRIPT_CLASSES, KEEP, DROP = "classes of the script", "names to keep", "names to drop"
 # An actor keeps the raygo of its job, also through an upgrade. This number changes with the rules by which that judges.
-UPGRADE_RULES = 2
+# It must be a tuple of pairs: in a stored job of 0.7.0, the worker makes a dict of it.
+UPGRADE_RULES = (("upgrade rules", b"2"),)
 READ_ONLY = "__ray_read_only__"  # only the actor's worker looks at it
 DECORATOR = "__ray_invocation_decorator__"
 
