@@ -18,12 +18,17 @@ func (s *site) startDetached() *site {
 }
 
 // crash kills a site and has the others be sure of it.
-func (tw *cluster) crash(s *site) {
+func (tw *cluster) crash(s *site) { tw.endWith(s, msg.NoProof) }
+
+// lose is crash, and the others are also told that the machine is gone with its disk. The follower of two needs that.
+func (tw *cluster) lose(s *site) { tw.endWith(s, msg.ProofProvider) }
+
+func (tw *cluster) endWith(s *site, word msg.Proof) {
 	tw.powerOff(s)
 	for _, o := range tw.sites {
 		if o != s && !o.dead {
 			tw.after(1500*time.Millisecond, func() {
-				o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Exited: true})
+				o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Exited: true, Word: word})
 			})
 		}
 	}

@@ -369,7 +369,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	if o := a.c.jobs[a.job].own.State.Object(refs[0]); o.Value.Kind != msg.None || tw.runs[id] != 2 {
 		t.Fatalf("before the death: %+v, %d runs", o.Value, tw.runs[id])
 	}
-	tw.crash(a)
+	tw.lose(a)
 	tw.run(20 * time.Second)
 	h.attach(a.job)
 	h.take(refs...)

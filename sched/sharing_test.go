@@ -128,7 +128,7 @@ func TestTheNextOwnerKeepsALimit(t *testing.T) {
 		s.endAfter(5*time.Second, e, raygo.StatusOK, func() { running, ended = running-1, ended+1 })
 	}}, opts(func(o *raygo.Options) { o.MaxConcurrent = 2 })), 8)
 	tw.run(time.Second)
-	tw.crash(tw.ownerOf(a.job))
+	tw.lose(tw.ownerOf(a.job))
 	tw.run(time.Minute)
 	if most != 2 || ended != 8 {
 		t.Errorf("%d calls have ended, and %d ran at once", ended, most)

@@ -111,6 +111,8 @@ type Jobs struct {
 
 	// ended has the latest jobs whose log this peer has seen end, at most maxEnded.
 	ended []raygo.JobID
+	// closed has the latest jobs whose copy here was closed without damage, at most maxEnded.
+	closed []raygo.JobID
 
 	// touched has the copies that must run, and full the sessions whose outbox has passed
 	// maxOutbox. Run empties both at the end of the step.
@@ -362,7 +364,7 @@ func (f *Jobs) replica(from string, m *msg.Replica) {
 		c.scheduleRun()
 		c.log.Receive(from, &m.Log)
 	} else if answer := m.Log.Refusal(); answer != nil {
-		answer.Damaged = f.damaged[m.Job]
+		answer.Damaged, answer.Closed = f.damaged[m.Job], slices.Contains(f.closed, m.Job)
 		f.send(from, &msg.Replica{Job: m.Job, Log: *answer})
 	}
 }

@@ -35,6 +35,8 @@ func HealthOf(p msg.Presence) replica.Health {
 	switch {
 	case p.Alive():
 		return replica.Up
+	case !p.MayReturn():
+		return replica.Lost
 	case !p.MayRun():
 		return replica.Exited
 	case !p.WaitedFor():

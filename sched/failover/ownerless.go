@@ -97,11 +97,14 @@ func (s *Session) timedOut() {
 }
 
 // noteEnd remembers that a job's log has ended, for the sessions that are out of reach.
-func (f *Jobs) noteEnd(id raygo.JobID) {
-	if len(f.ended) == maxEnded {
-		f.ended = f.ended[1:]
+func (f *Jobs) noteEnd(id raygo.JobID) { f.ended = appendLatest(f.ended, id) }
+
+// appendLatest appends to a list, and drops its oldest job at maxEnded.
+func appendLatest(jobs []raygo.JobID, id raygo.JobID) []raygo.JobID {
+	if len(jobs) == maxEnded {
+		jobs = jobs[1:]
 	}
-	f.ended = append(f.ended, id)
+	return append(jobs, id)
 }
 
 // over takes a peer's word that the session no longer counts.

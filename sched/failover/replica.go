@@ -296,6 +296,9 @@ func (c *Replica) drop(why error) {
 	if f.disk && f.sessions[c.id] != nil && !errors.Is(why, replica.ErrEnded) {
 		f.step.Emit(&msg.Save{Job: c.id, List: true}) // The files go with the log, and the owner may count on some.
 	}
+	if !replica.IsDamage(why) {
+		f.closed = appendLatest(f.closed, c.id)
+	}
 	switch {
 	case errors.Is(why, replica.ErrEnded):
 		f.noteEnd(c.id)

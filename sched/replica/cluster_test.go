@@ -38,6 +38,7 @@ type peer struct {
 	off    bool
 	hung   bool // its writes never end
 	short  bool // its disk may lack records
+	closed bool // its log has closed since it started
 	health map[string]Health
 	links  map[string]int // how often each has broken
 	busy   map[string]time.Time
@@ -105,7 +106,7 @@ func (p *peer) turn() {
 		if !errors.Is(err, ErrEnded) && !errors.Is(err, ErrDismissed) && !p.short {
 			p.t.Fatalf("%s: %v", p.name, err)
 		}
-		p.log, p.disk = nil, nil
+		p.log, p.disk, p.closed = nil, nil, !IsDamage(err)
 	}
 }
 
@@ -144,6 +145,7 @@ func (p *peer) Send(to string, m *Message) {
 			q.log.Receive(p.name, m)
 			q.turn()
 		} else if r := m.Refusal(); r != nil {
+			r.Closed = q.closed
 			q.Send(p.name, r)
 		}
 	})
@@ -193,8 +195,14 @@ func (p *peer) link(h Health, others ...*peer) {
 }
 
 func (p *peer) kill() {
-	p.log, p.off = nil, true
+	p.log, p.off, p.closed = nil, true, false
 	p.link(Exited)
+}
+
+// lose kills a peer, and tells the others that it is permanently lost.
+func (p *peer) lose() {
+	p.kill()
+	p.link(Lost)
 }
 
 func (p *peer) restart() {

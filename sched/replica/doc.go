@@ -25,8 +25,8 @@
 // number that is never used again, so a peer that lost its disk cannot vote twice.
 //
 // Two voters have no majority without each other. There the leader goes on alone when its follower
-// is silent. The follower does only when the leader's process has certainly ended, and only if their
-// logs have agreed since they were last apart. That stops a peer that comes back with an old log.
+// is silent. The follower does only when the leader's copy is lost for good, and only if their
+// logs have agreed since they were last apart. Otherwise it waits, and keeps its copy.
 //
 // A member that may have lost writes with its machine does not vote as if it had them (lostwrites.go).
 //

@@ -61,6 +61,7 @@ const (
 	Suspect               // there has been none for some seconds: a leader may do without it
 	Dead                  // it is given up, but may be frozen or cut off
 	Exited                // its process has certainly ended
+	Lost                  // and its copy of the log will not come back
 )
 
 // Host is the peer around a log. Its methods may read the log and add to the batch. They must not

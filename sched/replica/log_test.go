@@ -16,7 +16,7 @@ func TestOwnersDieUntilOneIsLeft(t *testing.T) {
 	for left := 5; left > 0; left-- {
 		owner := c.mustWork()
 		c.mustRest(min(left, copies))
-		owner.kill()
+		owner.lose()
 	}
 }
 
@@ -175,20 +175,53 @@ func TestASuspectLeaderIsNotReplaced(t *testing.T) {
 	}
 }
 
-func TestOneOfTwoGoesOnWhenTheOtherHasExited(t *testing.T) {
-	for i := range 2 {
-		c := newCluster(t, 2, 0)
-		first, second := c.peers[i], c.peers[1-i]
-		first.kill()
-		c.mustWork()
-		second.kill()
-		first.restart()
-		first.sees(second, Exited)
-		c.mustWait() // its log is old
-		second.restart()
-		c.mustWork()
-		c.mustRest(2)
+func TestTheLeaderOfTwoGoesOnWhenTheOtherHasExited(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	leader, follower := c.peers[0], c.peers[1]
+	follower.kill()
+	c.mustWork()
+	leader.kill()
+	follower.restart()
+	follower.sees(leader, Exited)
+	c.mustWait() // its log is old
+	leader.restart()
+	c.mustWork()
+	c.mustRest(2)
+}
+
+// The follower never notices the break, so for all it knows the leader has ended at once.
+func TestTheFollowerOfTwoWaitsForALeaderThatMayHaveGoneOnAlone(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	leader, follower := c.mustWork(), c.peers[1]
+	leader.sees(follower, Suspect)
+	c.mustWork()
+	leader.kill()
+	c.mustWait()
+	leader.restart()
+	c.mustWork()
+	c.mustRest(2)
+}
+
+func TestTheFollowerOfTwoGoesOnWhenTheLeaderIsLostForGood(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	c.mustWork().lose()
+	c.mustWork()
+}
+
+func TestTheFollowerOfTwoKeepsTheLastCopy(t *testing.T) {
+	c := newCluster(t, 2, 0)
+	leader, follower := c.mustWork(), c.peers[1]
+	follower.sees(leader, Suspect)
+	leader.kill()
+	leader.disk = nil
+	leader.restart()
+	c.mustWait()
+	if follower.log == nil {
+		t.Fatal("it has deleted its copy")
 	}
+	follower.log.Force()
+	follower.turn()
+	c.mustWork()
 }
 
 // An owner that restarts just as it gets a follower must not believe that it is still alone.
@@ -199,7 +232,7 @@ func TestARestartRemembersTheMembers(t *testing.T) {
 	c.mustWork()
 	b.restart()
 	c.run(time.Minute)
-	a.kill()
+	a.lose()
 	c.mustWork()
 	b.kill()
 	a.restart()

@@ -178,14 +178,14 @@ func (l *Log) Force() {
 // leader returns the number of the member that raft takes for the leader, or raft.None.
 func (l *Log) leader() uint64 { return l.node.BasicStatus().Lead }
 
-// health returns a member's health. One that is unknown, lacks the log or is given up counts as Exited.
+// health returns a member's health. One that is unknown, lacks the log or is given up counts as Lost.
 func (l *Log) health(id uint64) Health {
 	c := l.contacts[id]
 	switch {
 	case id == l.id:
 		return Up
 	case c == nil || c.lost || c.givenUp:
-		return Exited
+		return Lost
 	}
 	return l.host.Health(c.peer)
 }
@@ -233,7 +233,11 @@ func (l *Log) reviewMembers() {
 	l.review = false
 	l.forgetLostLeader()
 	alone := l.standIn()
-	lost := l.count(func(m Member) bool { return m.Voter && l.contacts[m.ID].lost && !l.contacts[m.ID].damaged })
+	// Of two voters this one may have the last copy, so the other must know why it has none.
+	lost := l.count(func(m Member) bool {
+		c := l.contacts[m.ID]
+		return m.Voter && c.lost && !c.damaged && (c.closed || l.voters() > 2)
+	})
 	allLost := lost > 0 && lost == l.count(func(m Member) bool { return m.Voter && m.ID != l.id })
 	switch lead := l.leader(); {
 	case allLost && !alone && !l.neverEnds, l.store.base == nil && lead == raft.None:

@@ -50,6 +50,8 @@ type Message struct {
 
 	// Damaged belongs to Unknown. It says that the sender's copy was damaged, so the job need not be over.
 	Damaged bool `cbor:"16,keyasint,omitempty"`
+	// Closed belongs to Unknown too. It says that the sender has closed its copy, since the job has ended or moved on.
+	Closed bool `cbor:"30,keyasint,omitempty"`
 }
 
 // Refusal is the answer of a peer that does not have the log, or nil if none is due.

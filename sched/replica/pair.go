@@ -11,8 +11,8 @@ import (
 // standIn lets the survivor of two voters go on. It votes and acknowledges in the name of the other
 // until that one is removed.
 //
-// The leader does so when its follower is suspect, and the follower only when the leader's process has
-// certainly ended, so never both at once. This is safe because two
+// The leader does so when its follower is suspect, and the follower only when the leader's copy
+// is lost for good, so never both at once. This is safe because two
 // voters decide nothing without each other: the survivor has every
 // committed entry. That holds only up to the next change of members, so standIn commits that change
 // first and then looks again. If the change removes this peer, the other may have gone on alone, or
@@ -89,13 +89,14 @@ func (l *Log) hasInheritedChange() bool {
 
 // outlivesOther reports whether this one of two voters may go on without the other.
 //
-// Invariant: it never holds at both. Either the other's process has ended and had not gone on alone, or the other
-// follows this peer. Two members cannot follow each other: see noteOtherLeader.
+// Invariant: it never holds at both. Either the other's copy is lost for good, or the other follows this peer.
+// That the other's process has ended is not enough: it may have gone on alone unnoticed, and return with its disk.
+// Two members cannot follow each other: see noteOtherLeader.
 func (l *Log) outlivesOther(other uint64) bool {
 	c, health := l.contacts[other], l.health(other)
-	hasEnded := c.agreed && health == Exited
+	isLost := c.agreed && health == Lost
 	cannotLead := c.follows && (!c.unaware || c.lost)
-	return hasEnded || (cannotLead && health >= Suspect)
+	return isLost || (cannotLead && health >= Suspect)
 }
 
 // removal is the index of the next change of members, if that removes a given one; else 0.

@@ -92,7 +92,7 @@ func TestTheProposerOfAPromotionIsNotGivenUp(t *testing.T) {
 			for !hasPromotion() {
 				c.run(100 * time.Microsecond)
 			}
-			leader.kill()
+			leader.lose()
 			for follower.log.leader() != follower.log.id {
 				c.run(100 * time.Microsecond)
 			}

@@ -31,13 +31,15 @@ type contact struct {
 	unaware bool
 
 	// agreed says that the member has led this peer or been led by it, and cannot have gone on
-	// alone since. Of two voters, this peer may then go on alone if the other's process has ended.
+	// alone since. Of two voters, this peer may then go on alone if the other is Lost.
 	agreed bool
 
 	// lost says that the member has answered that it does not have the log.
 	lost bool
 	// damaged says that it has lost the log by damage, and not because the job has ended or moved on.
 	damaged bool
+	// closed says that it remembers closing the log, because the job has ended or moved on.
+	closed bool
 
 	// unwritable says that the member cannot store records.
 	unwritable bool
@@ -137,7 +139,7 @@ func (l *Log) Receive(from string, m *Message) {
 		case NextPiece:
 			l.sendPiece(m.From, m.Offset)
 		case Unknown:
-			l.contacts[m.From].damaged = m.Damaged
+			l.contacts[m.From].damaged, l.contacts[m.From].closed = m.Damaged, m.Closed
 			l.contacts[m.From].lost, l.review = true, true
 			if !l.isVoter(m.From) {
 				l.refused[from] = true
@@ -276,7 +278,7 @@ func (l *Log) PeerChanged(peer string) {
 		if down && health != c.was && l.leader() == l.id {
 			l.callRoll()
 		}
-		ranOn := !down && c.was >= Down && c.was != Exited
+		ranOn := !down && c.was >= Down && c.was < Exited
 		if health == Suspect || health == Dead || ranOn { // if it led, it may have gone on alone
 			c.agreed = false
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func TestTheFollowerOfTwoGoesOnByProofOrWord(t *testing.T) {
-	for _, proof := range []msg.PeerDead{{Exited: true}, {Word: msg.ProofProvider}, {Word: msg.ProofPerson}} {
+func TestTheFollowerOfTwoGoesOnIfItsLeaderIsLostForGood(t *testing.T) {
+	for _, proof := range []msg.PeerDead{{Word: msg.ProofProvider}, {Word: msg.ProofPerson}} {
 		w := newWorld(t, 1, 2)
 		leader, follower := w.machines[0], w.machines[1]
 		actor := follower.actor("a")
