@@ -193,6 +193,10 @@ const (
 	DefaultBackpressureBytes = 16 << 20
 )
 
+// DefaultExpiry is the time without use after which a detached job ends, unless its program has chosen another. With
+// the default, a job that keeps an object never ends so.
+const DefaultExpiry = 7 * 24 * time.Hour
+
 // ImportsVariable in the Env of a class lists the Python packages that its worker may have imported in advance.
 const ImportsVariable = "RAYGO_IMPORTS"
 

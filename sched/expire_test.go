@@ -58,3 +58,20 @@ func TestDetachedJobsExpire(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeptObjectExpiresOnlyAtATimeThatTheUserHasSet(t *testing.T) {
+	for _, expire := range []time.Duration{raygo.DefaultExpiry, time.Hour} {
+		tw := newCluster(t, 1, 1)
+		a := tw.sites[0]
+		a.nextP++
+		a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+		a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: expire})
+		result := a.submit(a.define("f", &kind{}, opts()))
+		a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{result}, ForJob: true})
+		a.step(&msg.ProcGone{Proc: a.driver})
+		tw.run(2 * expire)
+		if j := a.c.jobs[a.job]; (j != nil && !j.ended) != (expire == raygo.DefaultExpiry) {
+			t.Errorf("with an expiry of %s, the job is there: %t", expire, j != nil && !j.ended)
+		}
+	}
+}

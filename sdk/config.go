@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -57,7 +58,7 @@ type config struct {
 }
 
 func newConfig(opts []InitOption) (config, error) {
-	c := config{logToDriver: true, reconnect: reconnectWait, expire: defaultExpiry, drain: defaultDrain}
+	c := config{logToDriver: true, reconnect: reconnectWait, expire: shared.DefaultExpiry, drain: defaultDrain}
 	if err := c.keepPrivate(strings.Fields(strings.ReplaceAll(os.Getenv(PrivateEnv), ",", " "))); err != nil {
 		return c, fmt.Errorf("$%s: %w", PrivateEnv, err)
 	}
@@ -173,18 +174,18 @@ func Detached() InitOption {
 	return func(c *config) error { c.detached = true; return nil }
 }
 
-// defaultExpiry is how long a detached job is kept unless ExpireAfter says otherwise.
-const defaultExpiry = 7 * 24 * time.Hour
-
 // ExpireAfter ends a detached job, and frees its objects, when no task has run and no program has
-// been attached for this long. The default is a week; 0 means never, and less than a second counts as
-// a second. Session.EndJob ends the job at once.
+// been attached for this long. By default that is a week, and never while the job keeps an object.
+// 0 means never, and less than a second counts as a second. Session.EndJob ends the job at once.
 func ExpireAfter(d time.Duration) InitOption {
 	return func(c *config) error {
 		if d < 0 {
 			return fmt.Errorf("ExpireAfter(%s): want a positive duration, or 0 for never", d)
 		}
 		c.expire = d
+		if d == shared.DefaultExpiry { // A chosen time holds for kept objects too, so it must differ from the default.
+			c.expire++
+		}
 		return nil
 	}
 }

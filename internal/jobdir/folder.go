@@ -1,7 +1,6 @@
 package jobdir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,8 +14,16 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Retention is how long a folder is kept after its job, unless its peer's user has said otherwise.
-const Retention = 30 * 24 * time.Hour
+// formerRetention is how long releases before 0.8.0 kept a folder, unless its peer's user said otherwise.
+const formerRetention = 30 * 24 * time.Hour
+
+// ExpiryAfter returns when a folder expires that is kept for a time from now. For 0 that is never: the zero time.
+func ExpiryAfter(retention time.Duration) time.Time {
+	if retention == 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(retention)
+}
 
 // The files of a folder. The job sees only the first.
 const (
@@ -27,8 +34,9 @@ const (
 	// lockName exists until the folder is closed. It is locked while the job's peer lives.
 	lockName = "in-use"
 
-	recordKind    = "job folder"
-	recordVersion = 1
+	recordKind = "job folder"
+	// In version 1, a folder expired even if no user had chosen a time.
+	recordVersion = 2
 )
 
 // Folder is a folder on this machine. It is a value, which describes the folder at one moment.
@@ -55,6 +63,9 @@ func (f *Folder) Exists() bool {
 	_, err := os.Stat(f.Held.Dir)
 	return !errors.Is(err, fs.ErrNotExist)
 }
+
+// HasExpired reports whether the time that a user has set for the folder is over.
+func (f *Folder) HasExpired() bool { return !f.Expires.IsZero() && !time.Now().Before(f.Expires) }
 
 // InUse reports whether a job may still write into this very directory.
 func (f *Folder) InUse() bool { return f.Open && !f.IsCopy() }
@@ -102,7 +113,7 @@ func (f *Folder) Close() error {
 		err = errors.Join(t.clear(), t.root.Close())
 	}
 	f.Open = false
-	f.Expires = time.Now().Add(cmp.Or(f.Retention, Retention))
+	f.Expires = ExpiryAfter(f.Retention)
 	if f.End == nil && f.Unsynced == 0 {
 		_ = os.Remove(f.Held.Dir) // it fails unless the directory is empty
 	}

@@ -1,6 +1,7 @@
 package jobdir
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ import (
 // it, and it may have other things too.
 type Shelf struct {
 	Dir string
-	// Retention is for the folders that are opened here, or found without a record.
+	// Retention is for the folders that are opened here, or found without a record. With 0 they never expire.
 	Retention time.Duration
 }
 
@@ -152,11 +153,14 @@ func (s Shelf) read(job, path string) (Folder, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
-	hasRecord := err == nil
+	hasRecord, isFirstVersion := err == nil, bytes.HasPrefix(record, format.Header(recordKind, 1))
 	if record, err = format.Body(file, record, recordKind, recordVersion); err != nil {
 		return f, err
 	}
 	isUnreadable := ipc.Unmarshal(record, &f.JobFolder) != nil
+	if isFirstVersion && (f.Retention == 0 || f.Retention == formerRetention) {
+		f.Retention, f.Expires = 0, time.Time{}
+	}
 	if isUnreadable {
 		if err := s.describeAnew(&f, job); err != nil {
 			return f, fmt.Errorf("read the files of job %s in %s: %w", job, path, err)
@@ -214,7 +218,7 @@ func (s Shelf) describeAnew(f *Folder, job string) error {
 		}
 		f.count(math.MaxInt)
 	}
-	f.Expires = time.Now().Add(s.Retention)
+	f.Expires = ExpiryAfter(s.Retention)
 	_ = f.Save() // without a record, the time to its expiry begins anew
 	return nil
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// MaxKept bounds the objects that a detached job holds itself.
+// MaxKept bounds the objects that a detached job holds itself, under the first Rules. Later ones count them only as
+// objects, like those that a driver holds.
 const MaxKept = 1 << 20
 
 // Proc is a process that is attached to the job.
@@ -143,7 +144,7 @@ func (e *Borrow) apply(s *State) {
 				o.Submitter = p.ID
 			}
 			p.hold(o, 1)
-		case s.Kept >= MaxKept:
+		case s.Kept >= MaxKept && s.LaterRules == 0:
 			s.emit(KeepsTooMany{})
 		default:
 			s.Kept++

@@ -9,8 +9,8 @@ import (
 // the state that its owner had. So a change to what Apply does, or to a limit that it uses, needs a new
 // version. The old rules have to stay for the jobs that began under them: see Start.LaterRules.
 //
-//	1  A task that raises an error cancels the calls that it has made.
-//	2  Those calls go on.
+//	1  A task that raises an error cancels the calls that it has made. A job keeps MaxKept objects at most.
+//	2  Those calls go on, and a job keeps every object that it is asked to.
 const Rules = 2
 
 // RulesOf returns the version of the rules that a snapshot needs, even if this release cannot read the

@@ -134,7 +134,7 @@ type Progress struct {
 	// Finished and Failed count the tasks that have succeeded and failed so far.
 	Finished, Failed int
 
-	// Kept counts the objects whose Object.Kept is set. It is at most MaxKept.
+	// Kept counts the objects whose Object.Kept is set.
 	Kept int
 
 	// LineageFull is true once the lineage of some task was not kept because of MaxLineage. It

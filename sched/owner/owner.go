@@ -445,6 +445,8 @@ func (o *Owner) watchUse(unused int) {
 		switch {
 		case !s.DriverLeft, s.Load.Calls+o.backlog.calls+s.KeptAlive() > 0, slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
+		case s.Kept > 0 && s.Expire == raygo.DefaultExpiry:
+			o.watchUse(0)
 		case unused < expiryChecks:
 			o.watchUse(unused + 1)
 		default:

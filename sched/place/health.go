@@ -23,7 +23,7 @@ const (
 )
 
 const (
-	failingAfter = 3
+	failingAfter    = 3
 	runningCallWait = time.Hour
 
 	// sickPauseFirst is the first pause of a sick peer. It is short because errors that are equally likely

@@ -108,7 +108,8 @@ type JobFolder struct {
 	Open bool `cbor:"13,keyasint,omitempty" json:"open"`
 	// Final says that the writer stopped after that moment, so nothing has followed.
 	Final bool `cbor:"22,keyasint,omitempty" json:"-"`
-	// Expires is when the folder is deleted: Retention after it was closed. It is zero for an original that is open.
+	// Expires is when the folder is deleted: Retention after it was closed. It is zero for an original that is open,
+	// and if no user has set a time.
 	Retention time.Duration `cbor:"23,keyasint,omitempty" json:"-"`
 	Expires   time.Time     `cbor:"14,keyasint,omitempty" json:"expires,omitzero"`
 	// Temporary says that the system may delete the folder sooner, and that its machine has no better place for it.

@@ -186,7 +186,7 @@ func (s *Store) describeCopy(f *jobdir.Folder, offered *ipc.JobFolder) {
 	f.Cluster = s.Cluster
 	f.Temporary = s.LastingDir == ""
 	if f.Expires.IsZero() {
-		f.Expires = time.Now().Add(cmp.Or(f.Retention, s.Retention))
+		f.Expires = jobdir.ExpiryAfter(cmp.Or(f.Retention, s.Retention))
 	}
 }
 

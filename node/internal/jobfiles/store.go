@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,7 +54,7 @@ type Config struct {
 	OwnDir string
 	// TempDir is a shelf on which earlier runs may have left folders, or "".
 	TempDir string
-	// Retention is how long a folder is kept after its job.
+	// Retention is how long a folder is kept after its job. With 0 it stays until somebody removes it.
 	Retention time.Duration
 
 	Private   bool // the peer serves one program, and nothing of earlier ones
@@ -70,7 +71,7 @@ type Config struct {
 	Logger     *slog.Logger
 }
 
-// Store has this peer's folders. Retention bounds their number. The loop must not be held for its methods, unless
+// Store has this peer's folders. Only the disk bounds their number. The loop must not be held for its methods, unless
 // they say otherwise.
 type Store struct {
 	Config
@@ -197,7 +198,7 @@ func (s *Store) entries(job string) []entry {
 	return s.entriesWhere(func(e *entry) bool { return job == "" || e.Job == job })
 }
 
-// all yields the folders with s.mu held. There may be those of a month, so what runs often must not copy them.
+// all yields the folders with s.mu held. There may be very many, so what runs often must not copy them.
 func (s *Store) all(yield func(*entry) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -278,12 +279,13 @@ func (s *Store) Run(ctx context.Context) error {
 		delivering.Go(func() { s.releaseCopies(ctx) })
 	}
 	var swept time.Time
+	retention := cmp.Or(s.Retention, sweepEvery)
 	for {
-		if time.Since(swept) >= min(sweepEvery, s.Retention) {
+		if time.Since(swept) >= min(sweepEvery, retention) {
 			s.sweep(ctx)
 			swept = time.Now()
 		}
-		if !beat.Sleep(ctx, max(time.Second, min(watchEvery, s.Retention))) {
+		if !beat.Sleep(ctx, max(time.Second, min(watchEvery, retention))) {
 			return nil
 		}
 		s.Disk.Retry(muchMore, s.checkRoom(), s.checkRoom)
@@ -297,7 +299,7 @@ func (s *Store) sweep(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			if err != nil || f.InUse() || time.Now().Before(f.Expires) || s.runningJob(f.Job) != nil {
+			if err != nil || f.InUse() || !f.HasExpired() || s.runningJob(f.Job) != nil {
 				continue
 			}
 			if err := f.Remove(); err != nil {
@@ -325,8 +327,9 @@ func (s *Store) runningJob(job string) *jobs.Job {
 }
 
 var muchMore = disk.Subject{
-	What:   "much more of the files of jobs",
-	Effect: "no files are deleted automatically; remove some with 'raygo files'",
+	What: "much more of the files of jobs",
+	Effect: "no files are deleted automatically; save a job's files with 'raygo fetch JOB', and remove them with " +
+		"'raygo files JOB --remove'",
 }
 
 // checkRoom fails if the peer has folders, and a shelf's disk is nearly full.
@@ -336,10 +339,23 @@ func (s *Store) checkRoom() error {
 	}
 	for _, shelf := range []jobdir.Shelf{s.shelves[0], s.forCopies} {
 		if free, spare := shelf.Room(); spare < 0 {
-			return fmt.Errorf("the disk of %s has only %d MiB free", shelf.Dir, free>>20)
+			return fmt.Errorf("the disk of %s has only %d MiB free; the largest folders are of %s",
+				shelf.Dir, free>>20, s.largestJobs())
 		}
 	}
 	return nil
+}
+
+// largestJobs names the jobs of this peer's few largest folders, with their sizes.
+func (s *Store) largestJobs() string {
+	const named = 3
+	all := s.entries("")
+	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	var jobs []string
+	for _, e := range all[:min(len(all), named)] {
+		jobs = append(jobs, fmt.Sprintf("job %s (%d MiB)", e.Job, e.Bytes>>20))
+	}
+	return strings.Join(jobs, ", ")
 }
 
 // Warnings says, for raygo status, which files a peer has taken along.

@@ -211,7 +211,7 @@ def test_kept_files_outlast_tmpdir_and_fetch_misses_a_deleted_one(tmp_path, shar
     if shared_home:
         write(tmp_path / "home/raygo", {"host": "another", "hosts/third/host": "third"})
     env, said = save_on_private_peer(tmp_path)
-    assert "kept until" in said
+    assert "files are kept; " in said
     assert any((tmp_path / "tmp").rglob("a")) == shared_home
     job = re.search(r"raygo fetch (\w+)", said)[1]
     shutil.rmtree(tmp_path / "tmp")

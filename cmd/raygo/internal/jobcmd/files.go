@@ -143,8 +143,8 @@ func Files(s *cli.Flags) *cobra.Command {
 		Long: `List the folders in which jobs have written files: at all peers, and on this machine,
 where private peers leave them. 'raygo fetch JOB --list' names the files themselves.
 
-A folder is deleted 30 days after its job ends (raygo-peer --keep-files), and never
-earlier to free space. --remove deletes the listed folders now, unless they are in use.`,
+A folder stays until you remove it, unless its peer has a time in --keep-files. None is
+deleted to free space. --remove deletes the listed folders now, unless they are in use.`,
 		Example: "  raygo files\n  raygo files 4f1b… --remove\n  raygo files --older-than 168h --remove",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -209,8 +209,11 @@ var folderColumns = []show.Column[ipc.JobFolder]{
 		return "original"
 	}},
 	{Head: "KEPT UNTIL", Cell: func(f ipc.JobFolder) string {
-		if f.Expires.IsZero() {
+		switch {
+		case f.Expires.IsZero() && f.Open && !f.IsCopy():
 			return "in use"
+		case f.Expires.IsZero():
+			return "you remove it"
 		}
 		return f.Expires.Local().Format(time.DateOnly)
 	}},

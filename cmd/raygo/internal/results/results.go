@@ -58,7 +58,7 @@ func (k *Kept) ask(ctx context.Context, q *ipc.FolderAsk) (*ipc.FolderAnswer, er
 // include those of private peers and of clusters that have ended. The error is about those that cannot be read.
 func Shelved(shelves []string, prefix string) (all []jobdir.Folder, unread error) {
 	for _, dir := range slices.Compact(slices.Sorted(slices.Values(shelves))) {
-		for f, err := range (jobdir.Shelf{Dir: dir, Retention: jobdir.Retention}).Folders() {
+		for f, err := range (jobdir.Shelf{Dir: dir}).Folders() {
 			unread = errors.Join(unread, err)
 			if err != nil || !strings.HasPrefix(f.Job, strings.ToLower(prefix)) || !f.Exists() {
 				continue
