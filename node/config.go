@@ -14,7 +14,6 @@ import (
 	"github.com/libp2p/go-libp2p"
 
 	raygo "github.com/raygo/raygo"
-	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -132,9 +131,9 @@ type Config struct {
 	FilesDirTemporary bool
 	// EphemeralDisk says that the machine's disks go with this peer. Other peers then keep their copies of its files.
 	EphemeralDisk bool
-	// KeepFiles is how long those files stay after their job. Default 30 days.
+	// KeepFiles is how long those files stay after their job. By default they stay until somebody removes them.
 	KeepFiles time.Duration
-	// JobLog says how the logs of detached jobs are stored: JobLogWrite (the default), JobLogSync or
+	// JobLog says how the logs of detached jobs are stored: JobLogSync (the default), JobLogWrite or
 	// JobLogOff. A private peer stores none.
 	JobLog string
 	// DrainTimeout is how long running tasks get when the peer is asked to
@@ -270,12 +269,14 @@ func (c *Config) complete() error {
 		return fmt.Errorf("job log %q: choose write, sync or off", c.JobLog)
 	case c.Private:
 		c.JobLog = JobLogOff
+	case c.JobLog == "":
+		c.JobLog = JobLogSync
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	for field, d := range map[*time.Duration]time.Duration{
-		&c.WorkerIdle: 0, &c.WorkerStart: 30 * time.Second, &c.KeepFiles: jobdir.Retention,
+		&c.WorkerIdle: 0, &c.WorkerStart: 30 * time.Second, &c.KeepFiles: 0,
 		&c.DrainTimeout: 30 * time.Second,
 		&c.GracePeriod:  0,
 		&c.MemoryCheck:  250 * time.Millisecond,

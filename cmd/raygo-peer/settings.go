@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/lifetime"
-	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/member"
 )
@@ -38,8 +37,8 @@ func newSettings() *settings {
 			Resources: map[string]float64{}, Labels: map[string]string{},
 			DiskHigh: 0.95, MemoryHigh: 0.95, MemoryCheck: 250 * time.Millisecond,
 			WorkerStart: 30 * time.Second, DrainTimeout: 30 * time.Second,
-			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogWrite,
-			CertificateTTL: member.DefaultTTL, KeepFiles: jobdir.Retention, CacheSize: node.DefaultCacheSize,
+			MaxTasks: 4_000_000, MaxEvents: 500_000, HistorySize: 256 << 20, JobLog: node.JobLogSync,
+			CertificateTTL: member.DefaultTTL, CacheSize: node.DefaultCacheSize,
 		},
 	}
 }
@@ -112,7 +111,8 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 		"treat --files-dir and --data-dir as temporary, and keep a copy of jobs' files in ~/.local/share/raygo")
 	fs.BoolVar(&n.EphemeralDisk, "ephemeral-disk", false,
 		"the machine's disks are deleted with it, so other peers never delete their copies of its files early")
-	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles, "how long to keep a job's files after the job ends")
+	fs.DurationVar(&n.KeepFiles, "keep-files", n.KeepFiles,
+		"how long to keep a job's files after the job ends (default until they are removed)")
 	fs.Var(oneOf{&n.JobLog, []string{node.JobLogWrite, node.JobLogSync, node.JobLogOff}}, "job-log",
 		"durability of job logs: write survives a crash of all peers, and sync also survives a power failure")
 	fs.DurationVar(&n.DrainTimeout, "drain-timeout", n.DrainTimeout,

@@ -158,6 +158,7 @@ func (s *drillSite) SyncLogs()                   { s.syncsLogs = true }
 
 func (s *drillSite) server() node.Config {
 	cfg := node.Config{ClusterKeyFile: s.key, CPUs: 4, ObjectStoreMemory: drill.SmallStore, Publish: s.publish}
+	cfg.JobLog = node.JobLogWrite
 	if s.syncsLogs {
 		cfg.JobLog = node.JobLogSync
 	}
