@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"unicode"
 )
 
 // The formats of output.
@@ -40,11 +41,20 @@ func (p Printer) Value(v any, table func(w io.Writer)) error {
 	default:
 		var buf bytes.Buffer
 		table(&buf)
-		b = buf.Bytes()
+		b = bytes.Map(withoutControl, buf.Bytes())
 	}
 	if err != nil {
 		return fmt.Errorf("encode the answer: %w", err)
 	}
 	_, err = p.Out.Write(b)
 	return err
+}
+
+// withoutControl replaces a control character other than a line end or a tab, since tables and reports quote users'
+// text.
+func withoutControl(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		return ' '
+	}
+	return r
 }

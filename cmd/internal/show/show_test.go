@@ -147,7 +147,8 @@ func TestACellCannotSteerTheTerminal(t *testing.T) {
 	var out strings.Builder
 	Rows(&out, []string{"parse \x1b[31mcafé"}, columns, false)
 	Fields(&out, "parse \x1b[31mcafé", columns)
-	if strings.Count(out.String(), "parse [31mcafé") != 2 {
+	Printer{Out: &out}.Value(nil, func(w io.Writer) { io.WriteString(w, "parse\x1b[31mcafé") })
+	if strings.Count(out.String(), "parse [31mcafé") != 3 {
 		t.Errorf("it prints %q", out.String())
 	}
 }
