@@ -151,8 +151,9 @@ func (n *Node) openLauncher() (err error) {
 		n.launcher, err = launch.New(launch.Config{
 			TempDir: n.dir.Tmp(), MaxTier: isolation.MaxTier(),
 			Groups: n.cfg.Groups, HasGPUs: len(n.res.GPUIDs) > 0, Logger: n.log,
-			Hide:     append(n.secrets(), n.cfg.Hide...),
-			HideAlso: func() []string { return n.dir.OthersSecrets(n.log) },
+			Hide:           append(n.secrets(), n.cfg.Hide...),
+			HideFromOthers: workers.Homes(),
+			HideAlso:       func() []string { return n.dir.OthersSecrets(n.log) },
 		})
 		if err != nil {
 			return fmt.Errorf("prepare to start workers: %w", err)

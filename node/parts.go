@@ -185,6 +185,12 @@ func (n *Node) openJobs() {
 			}
 			return ""
 		},
+		SecretsOf: func(id raygo.JobID) []string {
+			if j := n.jobs.Find(id); j != nil {
+				return j.Secrets()
+			}
+			return nil
+		},
 	}
 	if c.JobLog != JobLogOff {
 		logs.Path = n.dir.JobLogs()

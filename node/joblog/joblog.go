@@ -182,7 +182,7 @@ func (d *Dir) Retire(job raygo.JobID, label string) error {
 // forget drops what is known of a log whose file has gone.
 func (d *Dir) forget(job raygo.JobID) error {
 	delete(d.flaws, job)
-	return errors.Join(d.syncPath(d.path), d.unmark(job))
+	return errors.Join(d.removeSecrets(job), d.syncPath(d.path), d.unmark(job))
 }
 
 // Aside lists the jobs of which a log was set aside, and that have no other.

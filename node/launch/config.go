@@ -40,6 +40,8 @@ type Config struct {
 	// Hide lists the files and directories that workers must not see, such as keys.
 	// Those of TierProcessGroup see them.
 	Hide []string
+	// HideFromOthers adds to Hide for the jobs that are not Spec.Own.
+	HideFromOthers []string
 	// HideAlso, if set, adds to Hide. It is called anew for each job that is confined, so it can
 	// make directories first: namespaces hide only what is there when the job begins.
 	HideAlso func() []string

@@ -37,7 +37,7 @@ func (l *Launcher) plan(box *sandbox, s *Spec) cell.Plan {
 	p.KeepsRoot = s.Own && box.user == cell.Same && os.Getuid() == 0
 	p.SharesIPC = s.Own && !s.Least.AtLeast(TierNamespaces)
 	p.SharesSockets = s.isAtHome()
-	box.hide = l.hidden(box)
+	box.hide = l.hidden(box, s.Own)
 	p.Hide, p.Keep = slices.Clone(box.hide), box.dirs()
 	if len(s.Show) > 0 {
 		box.show = shown(s.Show, box.hide)
@@ -81,8 +81,11 @@ func (box *sandbox) covers(dir string) bool {
 }
 
 // hidden is what the workers of a sandbox do not see.
-func (l *Launcher) hidden(box *sandbox) []string {
+func (l *Launcher) hidden(box *sandbox, isOwn bool) []string {
 	hide := slices.Concat(l.ownDirs(), l.cfg.Hide)
+	if !isOwn {
+		hide = append(hide, l.cfg.HideFromOthers...)
+	}
 	if l.cfg.HideAlso != nil {
 		hide = append(hide, l.cfg.HideAlso()...)
 	}

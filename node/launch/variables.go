@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -60,7 +61,7 @@ var (
 		"NOTIFY_SOCKET", "JOURNAL_STREAM", "INVOCATION_ID", "WATCHDOG_*", "LISTEN_*",
 		"SLURM_*TASK*", "SLURM_*PROC*", "SLURM_LOCALID", "SLURM_STEP*", "PMI_*", "PMIX_*", "OMPI_COMM_*",
 	}
-	// secrets are not taken from the peer, in any case of letters.
+	// secrets are not taken from the peer, and not sent to the peers of other users, in any case of letters.
 	secrets = names{
 		"KEY", "*_KEY", "*_KEY_*", "*APIKEY*", "*TOKEN", "*TOKEN_*", "*SECRET*", "*PASSW*", "*_PASS", "*PASSPHRASE*",
 		"*CREDENTIAL*", "*_AUTH", "*_AUTH_*",
@@ -69,6 +70,22 @@ var (
 
 // privateVariable lists, with commas, more variables of the peer that no worker gets from it.
 const privateVariable = "RAYGO_PRIVATE_ENV"
+
+// urlWithPassword matches a value that has a URL such as postgres://ann:password@host.
+var urlWithPassword = regexp.MustCompile(`://[^/@\s:]*:[^/@\s]+@`)
+
+// SplitSecrets divides an environment of NAME=value into the variables that any peer may get, and the secrets.
+func SplitSecrets(environment []string) (public, secret []string) {
+	for _, variable := range environment {
+		name, value, _ := strings.Cut(variable, "=")
+		if secrets.has(strings.ToUpper(name)) || urlWithPassword.MatchString(value) {
+			secret = append(secret, variable)
+		} else {
+			public = append(public, variable)
+		}
+	}
+	return public, secret
+}
 
 // variablesOf reads an environment of NAME=value.
 func variablesOf(environment []string) map[string]string {

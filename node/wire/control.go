@@ -67,6 +67,8 @@ type ProgramAsk struct {
 type ProgramAnswer struct {
 	CID  string `cbor:"1,keyasint"`
 	Size uint64 `cbor:"2,keyasint"`
+	// Secrets has the driver's variables that JobInfo.Env lacks, if the asker is of the job's user.
+	Secrets []string `cbor:"3,keyasint,omitempty"`
 }
 
 // ShowAsk asks a job's owner to open the job at the asker, because a program there wants to attach
@@ -221,7 +223,7 @@ type JobInfo struct {
 	// Detached says that the job outlives its driver.
 	Detached bool `cbor:"9,keyasint,omitempty"`
 
-	// Args and Env are the driver's command line and environment, which workers get too.
+	// Args and Env are the driver's command line and environment, which workers get too. Env lacks the secrets.
 	Args []string `cbor:"10,keyasint,omitempty"`
 	Env  []string `cbor:"11,keyasint,omitempty"`
 	// Ambient and Private say which variables of their own peers workers get: see launch.Spec.

@@ -75,6 +75,9 @@ func (d *download) open(ctx context.Context, q *wire.ProgramAsk) (*launch.Progra
 		}
 		return nil, "", fmt.Errorf("ask for the %s of job %s: %w", d.what, j.ID, err)
 	}
+	if q.Archive == "" {
+		j.setSecrets(a.Secrets)
+	}
 	c, err := cid.Decode(a.CID)
 	if err != nil {
 		return nil, "", fmt.Errorf("the %s of job %s is called %q: %w", d.what, j.ID, a.CID, err)

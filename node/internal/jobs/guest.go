@@ -105,7 +105,12 @@ func (j *Job) programFrom(ctx context.Context) (*launch.Program, string, error) 
 			j.Binary, j.ID, errForGood, Platform, j.Platforms, Platform)
 	}
 	if name := t.JobLogs.Program(j.ID); name != "" {
+		secrets, err := t.JobLogs.Secrets(j.ID)
+		if err != nil {
+			return nil, "", fmt.Errorf("read the secret variables of job %s: %w", j.ID, err)
+		}
 		if prog, err := t.Programs.Open(name); err == nil {
+			j.secrets.Store(&secrets)
 			return prog, name, nil
 		}
 	}

@@ -52,6 +52,8 @@ type Job struct {
 	table *Table
 	// owner is the ID of the peer that owns the job, or nil if this peer does.
 	owner atomic.Pointer[string]
+	// secrets is nil until this peer knows which secret variables it gets.
+	secrets atomic.Pointer[[]string]
 	// program is the open executable or Python bundle. For another peer's job it is nil until it has been fetched.
 	program *launch.Program
 	// drivers are the programs that are attached to the job at this peer.
@@ -164,6 +166,9 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 	if t.Self.Membership != nil { // other members read a job's variables, and its log stores them
 		j.Env = raytoken.Without(j.Env)
 	}
+	var secrets []string
+	j.Env, secrets = launch.SplitSecrets(j.Env)
+	j.secrets.Store(&secrets)
 	// A peer that the program has started, or has inside it, has all of the program's variables.
 	if j.Own && !t.Private && !t.Client && pid != os.Getpid() {
 		j.Ambient = launch.Ambient(h.Env, os.Environ())

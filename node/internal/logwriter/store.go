@@ -34,6 +34,8 @@ type Config struct {
 	Programs *programs.Dir
 	// ProgramOf returns the CID of a running job's program, or "". It is called without the loop.
 	ProgramOf func(raygo.JobID) string
+	// SecretsOf returns the secret variables of a running job. It is called without the loop.
+	SecretsOf func(raygo.JobID) []string
 	Logger    *slog.Logger
 	// Disk is told of writes that fail.
 	Disk *disk.Monitor
@@ -172,6 +174,20 @@ func (s *Store) NoteProgram(id raygo.JobID, name string) {
 
 // Program returns what NoteProgram was told of a job, in this run or an earlier one, or "".
 func (s *Store) Program(id raygo.JobID) string { return s.dir.Program(id) }
+
+// NoteSecrets stores a job's secret variables beside its log, if it has one here. A log that begins later gets them
+// from SecretsOf.
+func (s *Store) NoteSecrets(id raygo.JobID, secrets []string) {
+	write := func() error { return s.dir.SetSecrets(id, secrets) }
+	if err := write(); err != nil {
+		s.Disk.Retry(disk.Subject{
+			What: "the secret variables of a job", Effect: "after a restart, its tasks here could lack them", Job: id,
+		}, err, write)
+	}
+}
+
+// Secrets returns what NoteSecrets has stored, in this run or an earlier one.
+func (s *Store) Secrets(id raygo.JobID) ([]string, error) { return s.dir.Secrets(id) }
 
 // NeededPrograms names the programs of the jobs that have a log here.
 func (s *Store) NeededPrograms(now time.Time) ([]string, error) { return s.dir.Programs(now) }

@@ -124,6 +124,9 @@ func (s *Store) write(e *msg.WriteLog) (err error) {
 		return s.dir.Remove(e.Job)
 	case e.Record.Snapshot != nil:
 		err = s.dir.Replace(e.Job, s.encode(e.Record))
+		if err == nil {
+			s.NoteSecrets(e.Job, s.SecretsOf(e.Job))
+		}
 		if err == nil && s.Program(e.Job) == "" {
 			s.NoteProgram(e.Job, s.ProgramOf(e.Job))
 		}

@@ -5,7 +5,11 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/user"
+	"path/filepath"
 	"slices"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/internal/jobs"
@@ -52,9 +56,9 @@ func (i *Isolation) Check(l *launch.Launcher, log *slog.Logger) error {
 		return fmt.Errorf("%w: hide %s from tasks: that takes namespaces or Landlock, and this peer's isolation %q "+
 			"has neither; see raygo-peer doctor", startup.ErrConfig, i.Hide[0], r.Tier)
 	}
-	if !platform.IsLinux {
-		log.Warn("this peer runs no other member's job, since isolation needs Linux: it runs the jobs of this user " +
-			"and of holders of the cluster key, with this user's full permissions")
+	if i.refusesOthers(l) {
+		log.Warn("this peer runs no other member's job, since it cannot isolate tasks: it runs the jobs of this user "+
+			"and of holders of the cluster key, with this user's full permissions", "missing", r.Missing)
 	} else if !r.Tier.AtLeast(launch.TierNamespaces) {
 		log.Warn("tasks are not isolated from this user: a task can do "+r.Tier.Means(),
 			"tier", r.Tier, "missing", r.Missing)
@@ -83,9 +87,29 @@ func (i *Isolation) trusts(j *jobs.Job) bool {
 	return !j.Guest && (i.Private || j.PID == os.Getpid())
 }
 
-// errOthersJob is why a peer on the POSIX side hands tasks back.
-var errOthersJob = errors.New("this peer runs no other member's job, since isolation needs Linux: " +
-	"add a peer on Linux, or start the program on this peer's machine")
+// refusesOthers reports whether the peer cannot keep other members' tasks from its user's files, and that user has not
+// asked to do without isolation.
+func (i *Isolation) refusesOthers(l *launch.Launcher) bool {
+	return !platform.IsLinux || l.Tier() == launch.TierProcessGroup && i.Most != string(launch.TierProcessGroup)
+}
+
+// errOthersJob is why such a peer hands tasks back.
+var errOthersJob = errors.New("this peer runs no other member's job, since it cannot isolate tasks: on Linux, " +
+	"'raygo-peer doctor' says what is missing; if both machines are yours, join them with a token made with --mine")
+
+// Homes lists the home directory of the peer's user, by $HOME and by the account. A directory that others may write to,
+// or that holds the system, is no home: containers set $HOME to /tmp or /.
+func Homes() []string {
+	homes := []string{os.Getenv("HOME")}
+	if account, err := user.Current(); err == nil {
+		homes = append(homes, account.HomeDir)
+	}
+	return slices.DeleteFunc(slices.Compact(homes), func(dir string) bool {
+		var st unix.Stat_t
+		return !filepath.IsAbs(dir) || filepath.Clean(dir) == "/" || unix.Stat(dir, &st) != nil ||
+			int(st.Uid) != os.Getuid() || st.Mode&0o002 != 0
+	})
+}
 
 // Tier names how workers are isolated by a launcher, which is nil in a simulation.
 func Tier(l *launch.Launcher) string {

@@ -9,7 +9,6 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/devices"
-	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobfiles"
@@ -95,7 +94,8 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	if env[gateway.WorkerMark] != "" {
 		return w.startProxy()
 	}
-	if !platform.IsLinux && pool.Launcher != nil && !w.job.Own {
+	isOthers := !w.job.Own && !pool.Isolation.trusts(w.job)
+	if isOthers && pool.Launcher != nil && pool.Isolation.refusesOthers(pool.Launcher) {
 		return nil, nil, errOthersJob
 	}
 	program, err := w.job.Launchable(pool.Loop.Context())
@@ -105,7 +105,7 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 	w.program = program
 	spec := launch.Spec{
 		Program: program, Job: w.job.ID, Env: env, GPUIDs: w.gpus, Memory: w.memory, Dir: w.job.Dir,
-		Driver: w.job.Env, Away: w.job.Guest, Ambient: w.job.Ambient, Private: w.job.Private,
+		Driver: w.job.Environment(), Away: w.job.Guest, Ambient: w.job.Ambient, Private: w.job.Private,
 		PeerHasGPUs: len(pool.GPUIDs) > 0, GPUsByBus: pool.Machine.GPUsByBus,
 		Accelerators: w.accelerators, PeersTPUs: len(pool.Machine.Accelerators[devices.TPU]),
 		AMD: pool.Machine.GPUVendor == machine.AMD, GPULimit: pool.Machine.GPULimit,
