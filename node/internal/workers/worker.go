@@ -21,9 +21,6 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// stopGrace is how long a worker that was asked to end may take.
-const stopGrace = 5 * time.Second
-
 // worker is a worker process of this peer. It is a conns.Worker.
 type worker struct {
 	pool    *Pool
@@ -75,8 +72,8 @@ type worker struct {
 	// doomed says that the worker has been killed, or is to be killed as soon as its process exists.
 	doomed bool
 
-	// cleansUp says that the worker's job is over and its task has a moment to clean up. A timer kills the
-	// process then, so it is not killed for closing its connection.
+	// cleansUp says that the worker has time to end in order, because it retires or its job is over. A timer kills the
+	// process then, so it is not killed when its connection closes.
 	cleansUp bool
 
 	// probe asks the worker for its stacks, and relays its debugger. It is set with proc.
@@ -169,8 +166,7 @@ func (w *worker) run(env map[string]string) {
 	if s := w.script.Load(); s != nil {
 		s.finish()
 	}
-	// A worker that hung up is killed. The exception is one that cleans up after its job: killAfter
-	// already covers it.
+	// A worker that hung up is killed. The exception is one that cleans up: killAfter already covers it.
 	pool.Loop.Lock()
 	cleansUp := w.cleansUp
 	pool.Loop.Unlock()
