@@ -187,6 +187,12 @@ func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, att
 	return c.exec.RunsNow(id)
 }
 
+// AwaitsResults reports whether a task runs at this peer, and its results are still wanted.
+func (c *Core) AwaitsResults(task raygo.TaskID) bool {
+	j := c.liveJob(task.Job())
+	return j != nil && j.run.AwaitsResults(task)
+}
+
 // Callers has one of the calls that a worker's actor runs for each process that made some.
 func (c *Core) Callers(id msg.WorkerID) []raygo.TaskID { return c.exec.Callers(id) }
 

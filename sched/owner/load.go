@@ -17,6 +17,8 @@ const (
 	haltAt  = 3   // Above this, they are told to make no more calls.
 	goOnAt  = 2   // At this or below, they may call again.
 
+	storeAllAt = 2 // Above this ratio of its values, all go into the store, which spills them or has their tasks wait.
+
 	widenBelow = 1 // At this or below, the bounds of its mailboxes may double.
 )
 
@@ -36,6 +38,9 @@ const (
 // SmallInline is the largest value, in bytes, that a process may send in a frame while its job is above
 // storeAt. Larger ones go into the object store.
 const SmallInline = 4 << 10
+
+// noInline is the same above storeAllAt. 0 would stand for the default.
+const noInline = 1
 
 // left is the room that is still free under the bounds, which all jobs share.
 func (g *Owners) left() job.Load {
@@ -60,9 +65,9 @@ func (o *Owner) updateLoad() {
 	g.load.Args += now.Args - o.counted.Args
 	g.load.Values += now.Values - o.counted.Values
 	o.counted = now
-	tight, isOverdrawn := o.tooManyBytes(storeAt) || o.tight && o.tooManyBytes(storeAt/2), o.overdraft > 0
-	if tight != o.tight || isOverdrawn != o.isOverdrawn {
-		o.tight, o.isOverdrawn = tight, isOverdrawn
+	inline, isOverdrawn := o.inlineLimit(), o.overdraft > 0
+	if inline != o.inline || isOverdrawn != o.isOverdrawn {
+		o.inline, o.isOverdrawn = inline, isOverdrawn
 		for _, p := range s.Procs() {
 			o.TellLimits(p.ID)
 		}
@@ -76,6 +81,18 @@ func (o *Owner) updateLoad() {
 		g.halts = slices.Delete(g.halts, i, i+1)
 		h.owner.TellLimits(h.proc)
 	}
+}
+
+// inlineLimit returns what Owner.inline should be now. A limit stays until the load is at half of its threshold.
+func (o *Owner) inlineLimit() uint32 {
+	has, left := o.State.Load.Values, o.g.left().Values
+	switch {
+	case has > storeAllAt*left || o.inline == noInline && has > storeAllAt/2*left:
+		return noInline
+	case o.tooManyBytes(storeAt) || o.inline != 0 && o.tooManyBytes(storeAt/2):
+		return SmallInline
+	}
+	return 0
 }
 
 // tooManyBytes reports whether the job's bytes of arguments or of values exceed so many times the room that
@@ -194,9 +211,6 @@ func (o *Owner) TellLimits(proc raygo.ProcID) {
 		return
 	}
 	l := &msg.Limits{Proc: p.ID, Halt: o.Halted(p.ID), Full: slices.Concat(o.full[p.ID], o.full[p.Visitor])}
-	l.Publish = o.isOverdrawn
-	if o.tight {
-		l.Inline = SmallInline
-	}
+	l.Inline, l.Publish = o.inline, o.isOverdrawn
 	o.g.host.Tell(o.peerOf(p.ID), l)
 }

@@ -66,9 +66,9 @@ type Owner struct {
 	// counted is what the job adds to Owners.load, as of the last call of updateLoad.
 	counted job.Load
 
-	// tight is true while the job takes so much of the owner's memory that its processes must put
-	// values above SmallInline into the object store.
-	tight bool
+	// inline is the size above which the job's processes must put values into the object store, while it takes much of
+	// the owner's memory. Otherwise it is 0.
+	inline uint32
 
 	// overdraft is how many bytes of published values the job has beyond its room: see overdraw. isOverdrawn says that
 	// its processes were told of that.
@@ -379,7 +379,7 @@ func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 // Join attaches a process at a peer.
 func (o *Owner) Join(proc raygo.ProcID, peer string) {
 	o.Apply(&job.Join{Proc: proc, Peer: peer})
-	if o.tight || o.isOverdrawn {
+	if o.inline != 0 || o.isOverdrawn {
 		o.TellLimits(proc)
 	}
 }

@@ -258,9 +258,6 @@ func fillUntil(t *testing.T, ctx context.Context, want error) []raygo.Ref[[]byte
 	if len(refs) < 4 {
 		t.Fatalf("full after %d MiB of %d", len(refs), smallStore>>20)
 	}
-	if _, err := raygo.Get(ctx, bigBlob.Options(raygo.MaxRetries(0)).Remote(ctx, 4<<20)); !errors.Is(err, want) {
-		t.Fatalf("a result: %v", err)
-	}
 	for i, r := range refs {
 		if ok, err := raygo.Get(ctx, isBlob.RemoteArgs(ctx, r, raygo.Val(i))); err != nil || !ok {
 			t.Fatalf("object %d: %v, %v", i, ok, err)

@@ -2,7 +2,9 @@ package conns
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/fetch"
@@ -10,6 +12,9 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
+
+// roomRetry is the least time between two requests for the room of one result.
+const roomRetry = time.Second
 
 // allocation is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
 // temporary ID, draft, because the object itself may already be here, on its way, or being written by another attempt.
@@ -57,7 +62,7 @@ func (p *Proc) allocLater(id raygo.ObjectID, r allocation) {
 	p.waiting[r.draft] = cancel
 	t.Loop.Go(func() {
 		defer cancel()
-		x, err := t.Store.Alloc(ctx, r.draft, r.size)
+		x, err := p.awaitRoom(ctx, id, r)
 		if err == nil && p.hasMemoryLimit() {
 			err = t.Store.Back(r.draft) // or it would count as the task's memory
 		}
@@ -66,6 +71,45 @@ func (p *Proc) allocLater(id raygo.ObjectID, r allocation) {
 			p.allocated(id, r, x, err)
 		})
 	})
+}
+
+// awaitRoom allocates. The store gives up after a while, but a task's result or item waits for as long as it is wanted.
+func (p *Proc) awaitRoom(ctx context.Context, id raygo.ObjectID, r allocation) (objects.Extent, error) {
+	t := p.table
+	for isFirst := true; ; isFirst = false {
+		next := time.Now().Add(roomRetry)
+		x, err := t.Store.Alloc(ctx, r.draft, r.size)
+		if !p.mayFindRoom(r.size, err) {
+			return x, err
+		}
+		isWanted := false
+		t.Loop.Turn(func() {
+			isWanted = t.Loop.Core().AwaitsResults(id.Task())
+			if isWanted && isFirst {
+				t.Jobs.Warn(id.Job(), fmt.Sprintf("task %s is paused until its result finds room. Release refs, read the "+
+					"streams that are ahead, or give the peer a larger store or more disk to spill to: %v",
+					id.Task(), err), false)
+			}
+		})
+		if !isWanted {
+			return x, err
+		}
+		select {
+		case <-ctx.Done():
+			return x, err
+		case <-time.After(time.Until(next)):
+		}
+	}
+}
+
+// mayFindRoom reports whether a wait can help an allocation that has failed. It cannot if the value exceeds the seven
+// eighths that a job may have of the store, or if readers pin most of it: those may be the very tasks that wait.
+func (p *Proc) mayFindRoom(size uint64, err error) bool {
+	if !errors.Is(err, objects.ErrStoreFull) && !errors.Is(err, objects.ErrOutOfDisk) {
+		return false
+	}
+	u := p.table.Store.Usage()
+	return size < uint64(u.Limit/8*7) && u.Pinned <= u.Limit/2
 }
 
 // allocated tells the process where its room is, or why it got none. The room is given back if the process has gone, or
