@@ -238,7 +238,7 @@ func (o *Options) InRange() bool {
 	return amountsFit && o.NumReturns >= 0 && o.NumReturns <= MaxReturns && o.actorsInRange() && o.groupsInRange()
 }
 
-// HasDefaultBackpressure reports whether a generator has the default limits, which grow while it is not read.
+// HasDefaultBackpressure reports whether a generator has the default limits, which give way to work that waits.
 func (o *Options) HasDefaultBackpressure() bool {
 	return !o.FixedYields && o.BackpressureItems == DefaultBackpressureItems &&
 		o.BackpressureBytes == DefaultBackpressureBytes

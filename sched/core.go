@@ -145,9 +145,6 @@ func (c *Core) schedule() {
 		c.exec.Resume()
 		c.ranking.Run()
 		again = len(c.reports)+len(c.deferred) > 0 || c.runPrivate() || c.owners.Deliver()
-		if !again {
-			again = c.exec.ResumeUnread()
-		}
 	}
 }
 

@@ -257,7 +257,8 @@ func NumReturns(n int) Option {
 }
 
 // Backpressure pauses a generator when so many items or bytes are unread. The defaults are 64 items
-// and 16 MiB. Unlike limits that are set here, they grow while the consumer takes nothing.
+// and 16 MiB. Unlike limits that are set here, they give way while other work waits for what the
+// generator holds.
 func Backpressure(items int, bytes int64) Option {
 	return func(s *settings) error {
 		switch {

@@ -29,7 +29,6 @@ type outbound struct {
 	ahead int64
 	// counted is the number of consumed items that have been taken out of sizes.
 	counted uint32
-	window  itemWindow
 	// digest covers a generator's items. It is nil if they are not compared.
 	digest *itemDigest
 }

@@ -2,11 +2,8 @@ package raygo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
-	"os"
-	"time"
 	"unsafe"
 
 	shared "github.com/raygo/raygo"
@@ -113,13 +110,22 @@ func (out *outbound) sendItem(item *ipc.Outcome) error {
 	return r.w.s.out.soon(frame.buf)
 }
 
-// await applies backpressure: it waits while too many items or bytes are unread.
+// shareOfBudget lowers the default limit of bytes for a small store. Welcome.ViewBudget is a quarter of that, so it has
+// room for the items of 32 paused generators.
+const shareOfBudget = 8
+
+// await applies backpressure: it waits while too many items or bytes are unread. To let a generator with default limits
+// go further, its peer says that items were taken. Python's _worker/_window.py has the same rule.
 func (out *outbound) await(ctx context.Context, size int64) error {
 	r, opts := out.r, &out.r.class.class.Options
 	if opts.FixedYields {
 		return nil
 	}
 	s := r.w.s
+	kind, mostBytes := ipc.BlockGet, opts.BackpressureBytes
+	if opts.HasDefaultBackpressure() {
+		kind, mostBytes = ipc.BlockAhead, min(mostBytes, int64(s.welcome.ViewBudget/shareOfBudget))
+	}
 	out.sizes = append(out.sizes, size)
 	out.ahead += size
 	for {
@@ -128,45 +134,19 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 			out.ahead -= out.sizes[0]
 			out.sizes = out.sizes[1:]
 			out.counted++
-			out.window = itemWindow{hasWarned: out.window.hasWarned}
 		}
 		behind := int(out.res.Items - out.counted)
-		if out.window.allows(opts, behind, out.ahead) && !out.window.mustOffer(opts) {
+		if behind == 0 || behind < opts.BackpressureItems && out.ahead < mostBytes {
 			s.mu.Unlock()
 			return nil
 		}
 		w := &waiter{left: 1, bad: -1}
 		r.creditWait = w
 		s.mu.Unlock()
-		if err := out.pause(ctx, behind, w); err != nil {
+		if err := r.blocked(ctx, kind, w); err != nil {
 			return err
 		}
 	}
-}
-
-// pause waits for the consumer. With the default limits it gives up after a while, and doubles them.
-func (out *outbound) pause(ctx context.Context, behind int, w *waiter) error {
-	r, opts := out.r, &out.r.class.class.Options
-	switch {
-	case !opts.HasDefaultBackpressure():
-	case !isFinal(opts, behind, out.ahead):
-		isRead := out.counted > 1 // The first item counts as taken once it is awaited.
-		patience := out.window.pause(opts, behind, out.ahead, isRead)
-		brief, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		err := r.blocked(brief, ipc.BlockAhead, w)
-		out.window.resumedAt = time.Now()
-		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-			return nil
-		}
-		return err
-	case keepsResources(opts) && !out.window.hasWarned:
-		out.window.hasWarned = true
-		fmt.Fprintf(os.Stderr, "raygo: %s pauses with %d unread items of %d MiB, and keeps its resources other than "+
-			"CPUs. Read or close its stream, or raise the limit with raygo.Backpressure.\n",
-			r.class.f.name, behind, out.ahead>>20)
-	}
-	return r.blocked(ctx, ipc.BlockGet, w)
 }
 
 // credit handles a Credit frame, which says how many items were consumed.

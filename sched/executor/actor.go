@@ -191,6 +191,11 @@ func (h *actor) execute(a *attempt) {
 	if len(g.calls) <= g.limit {
 		a.state, a.started = raygo.Running, h.w.x.step.Now.UnixNano()
 	}
+	if len(g.calls) == g.limit+1 { // It is the first to wait for the others: see also yield.
+		for _, running := range g.calls[:g.limit] {
+			running.goAhead()
+		}
+	}
 	h.w.calls++
 	h.w.send(a)
 }
@@ -304,6 +309,11 @@ func (h *actor) yield(e *msg.Yield) {
 		a.serves, item.PID = true, h.w.pid
 		a.class.job.serving++
 		h.scheduleCheckpoint()
+	} else {
+		a.noteItem(&e.Outcome)
+		if g := h.group(a); len(g.calls) > g.limit {
+			a.goAhead()
+		}
 	}
 	x.host.Send(a.class.job.id, item)
 }

@@ -30,7 +30,7 @@ type attempt struct {
 	// also while the attempt is bound to a worker that starts.
 	worker *worker
 
-	// lead is nil until a generator has paused at its default limits.
+	// lead is nil until a generator with default limits has yielded.
 	lead *lead
 
 	// stored are the arguments whose bytes must be fetched before the task can run.
@@ -277,6 +277,7 @@ func (x *Executor) yield(e *msg.Yield) {
 		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
 		return
 	}
+	a.noteItem(&e.Outcome)
 	x.host.Send(a.class.job.id, e.Report(a.Award))
 }
 
@@ -381,7 +382,6 @@ func (a *attempt) release() {
 	if cl.isActor() && a.slot.held() && cl.demand.uses != 0 {
 		cl.x.noteStay(msg.When(a.ticket.Since))
 	}
-	a.noteSeries()
 	cl.freeSlot(&a.slot)
 	a.unpin()
 	a.held = false
@@ -389,7 +389,7 @@ func (a *attempt) release() {
 	cl.active--
 	cl.x.resume = without(cl.x.resume, a)
 	if a.lead != nil {
-		cl.x.unread = without(cl.x.unread, a)
+		cl.x.paused = without(cl.x.paused, a)
 	}
 }
 

@@ -30,8 +30,8 @@ func (x *Executor) blocked(e *msg.Blocked) {
 	}
 	w.block(e.InRoom)
 	w.paused = e.Paused || e.Ahead
-	if e.Ahead {
-		a.noteLead()
+	if e.Ahead && a.lead != nil {
+		a.notePause()
 	}
 	if !e.InRoom && !w.paused {
 		w.job.adviseOnBlocking()
@@ -64,12 +64,8 @@ func (w *worker) block(awaitsStore bool) {
 // unblocked queues a task whose wait is over to get its CPU back: see Resume.
 func (x *Executor) unblocked(e *msg.Unblocked) {
 	a := x.onWorker(e.Worker, e.Task, e.Award)
-	switch {
-	case a == nil || a.worker.state != blocked || slices.Contains(x.resume, a) || slices.Contains(x.unread, a):
-	case a.goesLast():
-		a.awaitSpareCPU()
-	default:
-		x.resume = append(x.resume, a)
+	if a != nil && a.worker.state == blocked && !slices.Contains(x.resume, a) {
+		x.resume, x.paused = append(x.resume, a), without(x.paused, a)
 	}
 }
 
@@ -143,9 +139,6 @@ func (a *attempt) goOn() {
 	if a.state == raygo.PendingArgsFetch {
 		w.execute(a)
 		return
-	}
-	if a.lead != nil {
-		a.lead.resumedAt, a.lead.isRead = w.x.step.Now, false
 	}
 	a.state = raygo.Running
 	w.x.step.Emit(&msg.Resume{Worker: w.id, Task: a.Task, Award: a.mark})

@@ -174,12 +174,12 @@ func (x *Executor) Survey(m *msg.Survey) *msg.Capacity {
 
 // ledgerSoon returns the ledger as it will be once those tasks have ended that have run for less than
 // longRun. The CPU of a blocked task counts as free, since that task may be waiting for the very
-// group. So do young actors and bundles: see mayEndSoon.
+// group. So do young actors and bundles (see mayEndSoon), and paused generators that can be hurried.
 func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 	later, longAgo := x.led.emptied(), x.step.Now.Add(-longRun).UnixNano()
 	for w := range x.allWorkers {
 		a := w.holder()
-		if a == nil || a.slot.ledger != x.led || w.state == stopping {
+		if a == nil || a.slot.ledger != x.led || w.state == stopping || w.state == blocked && w.paused && a.mayGoAhead() {
 			continue
 		}
 		stays := a.reservedAt < longAgo
@@ -187,7 +187,7 @@ func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 			stays = !x.mayEndSoon(msg.When(a.ticket.Since), longRun)
 		}
 		if stays {
-			later.add(a.heldSince(longAgo), -1)
+			later.add(&a.slot, -1)
 		}
 	}
 	for _, b := range x.bundles {
@@ -277,6 +277,7 @@ func (r *request) try() {
 	default:
 		cl.Claim(msg.NextTask{Depth: math.MaxInt32}) // as if deeper than any task, so that no task of its job is exempt
 		cl.claim.patience = r.Patience
+		x.hurryHolders(x.led, &cl.demand)
 		if !r.timed {
 			r.timed = true
 			x.step.After(reviewWait, func() { r.timed = false })

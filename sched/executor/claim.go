@@ -179,7 +179,7 @@ func (c *claim) backfills(cl *Class, next msg.NextTask) bool {
 			stays = !x.mayEndSoon(msg.When(a.ticket.Since), patience)
 		}
 		if mayBeParent || stays {
-			later.add(a.heldSince(longAgo), -1)
+			later.add(&a.slot, -1)
 		}
 	}
 	for _, b := range x.bundles {

@@ -264,10 +264,12 @@ func (cl *Class) lacking(next msg.NextTask, hasSlot bool) string {
 func (cl *Class) lackingInLedger(next msg.NextTask) string {
 	switch fits, lacks := cl.x.makeRoom(cl.led, &cl.demand, cl); {
 	case !fits:
+		cl.x.hurryHolders(cl.led, &cl.demand)
 		return lacks
 	case cl.demand.cpu > 0 && cl.x.resumesIn(cl.led):
 		return "CPU (tasks that were blocked resume first)"
 	case cl.keptForPaused(next):
+		cl.hurryPaused()
 		return whyPaused
 	case cl.yields(next, false):
 		return whyClaimed

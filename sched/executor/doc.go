@@ -38,6 +38,8 @@
 // beyond what it asked for is killed (memory.go), and fewer calls of its function run at once for as
 // long as they are large (footprint.go). Only so many calls of a function may be blocked (parents.go).
 //
+// A generator that is paused goes on while other work waits for what it holds (streams.go).
+//
 // A worker that is sent a constructor becomes an actor, and leaves the pool with its slot (actor.go).
 //
 // A bundle of a placement group is a reservation with a ledger of its own (bundle.go, subledger.go).

@@ -66,11 +66,8 @@ type Executor struct {
 	// waits, no new task gets a CPU from the same ledger.
 	resume []*attempt
 
-	// unread has the generators that wait for a spare CPU, and series the work that they leave it to: see streams.go.
-	unread []*attempt
-	series series
-	// isUnreadTimed is true while the timer of reviewUnreadLater is set.
-	isUnreadTimed bool
+	// paused has the generators that are blocked at their default limits: see streams.go.
+	paused []*attempt
 
 	// groups has the placement groups that have a bundle or a class here.
 	groups map[raygo.TaskID]*placementGroup
@@ -203,6 +200,11 @@ func (j *Job) evacuates() bool { return j.x.phase() == msg.Evacuating && !j.HasS
 func (x *Executor) Drain() {
 	for _, w := range x.order {
 		w.sawDrain = x.phase() != msg.Serving
+	}
+	if x.phase() != msg.Serving {
+		for _, a := range x.paused {
+			a.goAhead()
+		}
 	}
 	byID := func(a, b *Job) int { return slices.Compare(a.id[:], b.id[:]) }
 	for _, j := range slices.SortedFunc(maps.Values(x.jobs), byID) {

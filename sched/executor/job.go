@@ -132,7 +132,6 @@ func (j *Job) End(reason string, force bool) {
 		}
 		a.forget()
 	}
-	j.x.unread = slices.DeleteFunc(j.x.unread, func(a *attempt) bool { return a.class.job == j })
 	j.x.resume = slices.DeleteFunc(j.x.resume, func(a *attempt) bool { return a.class.job == j })
 	for w := range j.x.allWorkers {
 		switch {
@@ -217,7 +216,6 @@ func (j *Job) Credit(m *msg.CreditTask) {
 		a.worker.actor.retire()
 	} else if a != nil {
 		a.Taken = max(a.Taken, m.N)
-		a.noteRead()
 		if a.worker != nil {
 			j.x.step.Emit(&msg.Credit{Worker: a.worker.id, Task: a.Task, N: m.N})
 		}

@@ -8,154 +8,112 @@ import (
 	"github.com/raygo/raygo/sched/msg"
 )
 
-// A generator with default limits runs on while it is not read, and offers its CPU at short intervals. Any task may
-// take that, except a generator that nobody waits for. The stream goes on when a CPU is to spare.
+// A generator pauses at its limits, lends its CPU, and keeps all else. Its consumer may be waiting for a task that
+// needs just that. So one with default limits goes further while other work waits for what it holds: its worker is told
+// that the items so far were taken, and runs until it has reached the limits again.
 const (
-	// A stream leaves its CPU to a series of short tasks for restFactor times its last run, at least leastRest.
-	restFactor = 10
-	leastRest  = time.Second
-	// A series has ended after a gap of gapFactor times the stream's last run, at least leastRest.
-	gapFactor = 3
-	// After starvedFactor such rests it resumes like any blocked task, since the other work may last until it ends.
-	starvedFactor = 10
+	// aheadItems and aheadBytes bound what is then unread, so that an endless generator does not fill the disk.
+	aheadItems = 1 << 18
+	aheadBytes = 1 << 30
 
 	// A program can wait for a generator in ways that no peer sees, such as by polling a file. So one more starts when
 	// a stream has been ahead for unseenWait, and again whenever that time has doubled.
 	unseenWait = 15 * time.Second
 )
 
-// lead is the state of a generator that has reached its default limits.
+// lead describes the items of a generator with default limits.
 type lead struct {
-	// since is the time of its first pause, and resumedAt the end of its last.
-	since, resumedAt time.Time
-	// restsUntil and starvesAt apply to the present pause.
-	restsUntil, starvesAt time.Time
-	// gap is the longest between two tasks of a series.
-	gap time.Duration
-	// isRead says that an item was taken since resumedAt.
-	isRead bool
+	// next is the index of its next item. The worker was told that those below excused were taken.
+	next, excused uint32
+	// items and bytes count what this attempt has sent.
+	items, bytes int64
+	// isStored says that the last item went to the object store.
+	isStored bool
+	// since is the time of its first pause, or zero.
+	since     time.Time
+	hasWarned bool
 }
 
-// series describes the latest tasks that have given scarce CPUs back. A program that makes calls while a stream is
-// ahead will probably make more, and each of them would have to wait for the stream's next item.
-type series struct{ readyAt, endedAt time.Time }
-
-// noteSeries is called before an attempt gives its slot back.
-func (a *attempt) noteSeries() {
-	x := a.class.x
-	if !a.slot.held() || a.class.demand.cpu == 0 {
+// noteItem counts an item of a generator.
+func (a *attempt) noteItem(item *msg.Outcome) {
+	if o := &a.class.opts; !o.Generator || !o.HasDefaultBackpressure() {
 		return
 	}
-	var needed raygo.Quantity
-	for _, stream := range x.unread {
-		needed += stream.class.demand.cpu
-	}
-	if a.slot.ledger.free[cpu] >= needed+a.class.demand.cpu {
-		return // There is room for the streams too.
-	}
-	x.series.endedAt = x.step.Now
-	if readyAt := msg.When(a.ticket.Since); readyAt.After(x.series.readyAt) {
-		x.series.readyAt = readyAt
-	}
-}
-
-// noteLead records a pause at the default limits.
-func (a *attempt) noteLead() {
-	now := a.class.x.step.Now
 	if a.lead == nil {
-		a.lead = &lead{since: now, resumedAt: now}
+		a.lead = &lead{}
 	}
-	ran := now.Sub(a.lead.resumedAt)
-	rest := max(leastRest, restFactor*ran)
-	a.lead.gap = max(leastRest, gapFactor*ran)
-	a.lead.restsUntil, a.lead.starvesAt = now.Add(rest), now.Add(starvedFactor*rest)
+	l, v := a.lead, &item.Value
+	l.next, l.isStored = item.Index+1, v.Kind == msg.Stored
+	l.items++
+	l.bytes += max(int64(v.Size), int64(len(v.Bytes)))
 }
 
-// noteRead has a generator resume like any blocked task, because an item was taken.
-func (a *attempt) noteRead() {
-	if a.lead == nil {
-		return
-	}
-	a.lead.isRead = true
-	if x := a.class.x; slices.Contains(x.unread, a) {
-		x.unread, x.resume = without(x.unread, a), append(x.resume, a)
-	}
-}
-
-// goesLast reports whether a blocked task is an unread stream. One with a GPU is exempt, or that would stand idle.
-func (a *attempt) goesLast() bool {
-	demand := &a.class.demand
-	return a.lead != nil && a.worker.paused && !a.lead.isRead && demand.cpu > 0 && demand.gpu == 0
-}
-
-// heldSince is the part of a long task's slot that it has held since a time in Unix nanoseconds. A stream that has
-// offered its CPU meanwhile is expected to do so again.
-func (a *attempt) heldSince(longAgo int64) *reservation {
-	if a.lead == nil || a.class.demand.gpu > 0 || a.lead.resumedAt.UnixNano() < longAgo {
-		return &a.slot
-	}
-	withoutCPU := a.slot
-	withoutCPU.lent = true
-	return &withoutCPU
-}
-
-// awaitSpareCPU queues an unread stream for ResumeUnread.
-func (a *attempt) awaitSpareCPU() {
+// notePause records that a generator has paused at its default limits.
+func (a *attempt) notePause() {
 	x := a.class.x
-	x.unread = append(x.unread, a)
-	x.reviewUnreadLater()
-}
-
-// reviewUnreadLater has steps happen while unread streams wait, and moves up those that starve.
-func (x *Executor) reviewUnreadLater() {
-	if x.isUnreadTimed || len(x.unread) == 0 {
-		return
+	if a.lead.since.IsZero() {
+		a.lead.since = x.step.Now
 	}
-	x.isUnreadTimed = true
-	x.step.After(leastRest, func() {
-		for _, a := range slices.Clone(x.unread) {
-			if !x.step.Now.Before(a.lead.starvesAt) {
-				a.noteRead()
-			}
-		}
-		x.isUnreadTimed = false
-		x.reviewUnreadLater()
-	})
+	x.paused = append(without(x.paused, a), a)
+	// Only the owner knows whether a call waits for the limit. A drain waits for every task.
+	if a.class.opts.MaxConcurrent > 0 || x.phase() != msg.Serving {
+		a.goAhead()
+	}
 }
 
-// ResumeUnread gives unread streams the CPUs that are left after all other tasks have had their turn. It reports
-// whether one has gone on, since a blocked task may have held others back.
-func (x *Executor) ResumeUnread() (resumed bool) {
-	x.unread = slices.DeleteFunc(x.unread, func(a *attempt) bool {
-		if a.worker.state != blocked {
-			return true
-		}
-		if !a.hasSpareCPU() || !a.takeCPUBack() {
-			return false
-		}
-		a.goOn()
-		resumed = true
-		return true
-	})
-	return resumed
-}
-
-// hasSpareCPU reports whether an unread stream can go on without being in the way of other tasks.
-func (a *attempt) hasSpareCPU() bool {
-	x, l, needs := a.class.x, a.slot.ledger, a.class.demand.cpu
-	switch {
-	case l.free[cpu] < needs:
-		return x.cpuForTasks(l) < needs // Waiting would not bring one.
-	case x.resumesIn(l):
-		return false
-	case !x.step.Now.Before(a.lead.restsUntil):
-		return true
-	case x.series.readyAt.After(a.lead.since) && x.step.Now.Sub(x.series.endedAt) < a.lead.gap:
+// mayGoAhead reports whether the attempt is a generator with default limits that is within the bounds.
+func (a *attempt) mayGoAhead() bool {
+	l := a.lead
+	if l == nil {
 		return false
 	}
-	return !slices.ContainsFunc(x.claims, func(c *claim) bool {
-		return c.class.led == l && c.class.demand.cpu > l.free[cpu] && !c.next.Unawaited
-	})
+	unread := int64(l.next) - int64(a.Taken)
+	return unread < aheadItems && unread*(l.bytes/l.items) < aheadBytes
+}
+
+// goAhead lets a generator with default limits go on, because other work waits for it to end.
+func (a *attempt) goAhead() {
+	switch l, step := a.lead, a.class.x.step; {
+	case l == nil || a.over || max(l.excused, a.Taken) >= l.next:
+	case a.mayGoAhead():
+		l.excused = l.next
+		step.Emit(&msg.Credit{Worker: a.worker.id, Task: a.Task, N: l.next})
+	case !l.hasWarned:
+		l.hasWarned = true
+		step.Warn(a.class.job.id, "generator %s is paused with %d unread items, and other work may wait for what it "+
+			"holds: read or drop its stream, or give it a higher backpressure limit", a.class.function, l.next-a.Taken)
+	}
+}
+
+// hurryHolders lets the paused generators go ahead that hold what a demand lacks. They have lent their CPUs.
+func (x *Executor) hurryHolders(l *ledger, d *demand) {
+	if len(x.paused) == 0 {
+		return
+	}
+	if fits, lacks := l.fits(d); fits || lacks == raygo.CPU {
+		return
+	}
+	for _, a := range x.paused {
+		if a.slot.ledger == l && a.class.demand.sharesMoreThanCPU(d) {
+			a.goAhead()
+		}
+	}
+}
+
+// sharesMoreThanCPU reports whether two demands have another resource in common. Their uses do not tell in a bundle.
+func (d *demand) sharesMoreThanCPU(other *demand) bool {
+	return d.gpu > 0 && other.gpu > 0 || d.quota.limit > 0 && d.quota.name == other.quota.name ||
+		slices.ContainsFunc(d.amounts, func(a amount) bool { return a.index != cpu && other.of(a.index) > 0 })
+}
+
+// hurryPaused lets paused generators go ahead for a class that keptForPaused holds back, so that it gets their workers.
+// That only saves time, and so must not fill the store, where the streams that are being read need room.
+func (cl *Class) hurryPaused() {
+	for _, a := range cl.x.paused {
+		if a.class.job == cl.job && a.slot.ledger == cl.led && !a.lead.isStored && a.mayGoAhead() {
+			a.goAhead()
+		}
+	}
 }
 
 // keptForPaused reports whether a generator could start only with CPU that paused generators of its job
@@ -172,7 +130,7 @@ func (cl *Class) keptForPaused(next msg.NextTask) bool {
 		if w.state != blocked || !w.paused || w.job != cl.job || w.queue[0].slot.ledger != cl.led {
 			continue
 		}
-		if a := w.queue[0]; a.lead == nil {
+		if a := w.queue[0]; a.lead == nil || a.lead.since.IsZero() {
 			kept += a.class.demand.cpu
 		} else if next.Unawaited {
 			ahead += a.class.demand.cpu

@@ -190,7 +190,7 @@ type Blocked struct {
 	// Paused says that it is a generator which is as far ahead of its consumer as its options
 	// allow.
 	Paused bool
-	// Ahead says that it is a generator with default limits, which will go on even if no item is taken.
+	// Ahead says that it is a generator at its default limits, which give way to work that waits.
 	Ahead bool
 }
 

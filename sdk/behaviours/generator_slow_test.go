@@ -37,10 +37,11 @@ func TestBackpressure(t *testing.T) {
 			}
 		})
 	}
-	t.Run("the default gives way while nothing is read", func(t *testing.T) {
-		ctx := p.DriverFor(t)
+	t.Run("the default gives way to a generator that waits for the CPU", func(t *testing.T) {
 		dir := t.TempDir()
+		ctx := peertest.Start(t, node.Config{CPUs: 1}).DriverFor(t)
 		s := marks.Remote(ctx, 300, dir)
+		t.Cleanup(blobs.Remote(ctx, 1, 2).Close)
 		eventually(t, "the producer ends", func() bool { return fileExists(filepath.Join(dir, "ended")) })
 		got, err := collect(t, s.Values(ctx))
 		if err != nil {

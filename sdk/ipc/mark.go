@@ -74,7 +74,7 @@ const (
 	BlockRoom  BlockKind = 2 // a put or a result, until the store has room
 	BlockCall  BlockKind = 3 // a call, until Limits allow it
 	BlockItem  BlockKind = 4 // a generator at a limit that its program has set, until an item is taken
-	BlockAhead BlockKind = 5 // a generator beyond its default limits, which goes on when a CPU is to spare
+	BlockAhead BlockKind = 5 // a generator at its default limits, which give way to work that waits
 )
 
 // AppendBlocked writes a Blocked frame; Arg of the mark is the BlockKind.

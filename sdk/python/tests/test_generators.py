@@ -3,6 +3,7 @@ import io
 import itertools
 import os
 import sys
+import time
 
 import numpy as np
 import pytest
@@ -158,3 +159,18 @@ def test_completed_outlasts_its_generator_and_can_be_passed_on():
     assert raygo.get(end) is None
     with pytest.raises(KeyError):
         raygo.get(failing.completed(), timeout=100)
+
+
+def test_an_unread_generator_stays_at_its_first_limits(tmp_path):
+    @raygo.remote(num_cpus=4)
+    def pages():
+        for i in itertools.count():
+            (tmp_path / str(i)).touch()
+            yield i
+
+    items = pages.remote()
+    assert raygo.get(next(items)) == 0
+    eventually((tmp_path / "64").exists)
+    for _ in range(20):
+        raygo.get(raygo.remote(time.sleep).options(num_cpus=4).remote(0.01))  # needs the CPUs that it has lent
+    assert len(list(tmp_path.iterdir())) == 65

@@ -23,8 +23,8 @@ class ObjectRefGenerator(Generic[T]):
     """Gives a ref for each item of a task, while the task runs. Use it with `for` or `async for`.
 
     If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB
-    ahead, and is stopped when this object is collected. Neither applies to an actor's method. While nothing is
-    read, those limits grow to 65,536 items or 256 MiB, and to four times that for a task with GPUs or other resources.
+    ahead, and is stopped when this object is collected. Neither applies to an actor's method. It goes further only
+    while other work waits for what it holds, such as a GPU.
 
     >>> @raygo.remote
     ... def count(n):

@@ -65,7 +65,7 @@ class Arena:
         self._fd = fd
         self._overflow = overflow
         # The bytes that lasting views may cover in all: see `may_keep`.
-        self._budget = budget
+        self.budget = budget
         self._mapping = RLock()  # two threads must not map the same value
         # The bytes of the store's memory that the live views cover.
         self._viewed = 0
@@ -153,7 +153,7 @@ class Arena:
         """Say whether one more lasting view leaves the store room. A viewed value cannot be spilled."""
         if not self._sizes or self.is_free(extent):
             return True
-        return self._viewed + extent.size <= self._budget and len(self._sizes) < _MAX_VIEWS
+        return self._viewed + extent.size <= self.budget and len(self._sizes) < _MAX_VIEWS
 
     def is_free(self, extent: Extent) -> bool:
         """Say whether a view of a value costs no room: it has one already, or is on disk."""
@@ -161,7 +161,7 @@ class Arena:
 
     def budget_used(self) -> float:
         """Return how much of their budget the views take; 1 is all of it."""
-        return max(self._viewed / max(self._budget, 1), len(self._sizes) / _MAX_VIEWS)
+        return max(self._viewed / max(self.budget, 1), len(self._sizes) / _MAX_VIEWS)
 
     def detach(self) -> None:
         """Put a private copy in the place of each view, so that arrays outlive the job's memory."""

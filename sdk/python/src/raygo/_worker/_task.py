@@ -379,15 +379,13 @@ class Task(Attempt):
                 took = monotonic_ns() - start
                 del item
                 if not self._may_go_on() and not self._worker.until(self._may_go_on, _LEND_CPU_AFTER):
-                    self._pause()
-                elif seconds := self._window.due_offer():
-                    self._offer_cpu(seconds)
+                    self._worker.pause(self._may_go_on, _wire.IN_ITEM if self.cls.own_limit else _wire.IN_AHEAD)
         self._end_stream()
 
     def _begin_stream(self) -> None:
         if _wire.CHANGED_ITEMS not in self.cls.options.get(_wire.RETRY_ON, ()):
             self._digest = 0
-        self._window = Window(self.cls.name, self.cls.options)
+        self._window = Window(self.cls.options, self._worker.arena.budget)
         self._most = int(os.environ.get("RAY_max_num_generator_returns", -1))
 
     def _end_stream(self) -> None:
@@ -424,25 +422,6 @@ class Task(Attempt):
     def _may_go_on(self) -> bool:
         """Say whether the generator's consumer is near enough for one more item."""
         return self._window.has_room(self.items - self.credit)
-
-    def _pause(self) -> None:
-        if self.cls.own_limit:
-            self._worker.pause(self._may_go_on, _wire.IN_ITEM)
-            return
-        while not self._may_go_on():
-            credit = self.credit
-            seconds, why = self._window.next_pause()
-            self._worker.block(self._may_go_on if seconds else self._has_left_bound, seconds, why=why)
-            if self.credit == credit:
-                self._window.widen()
-
-    def _offer_cpu(self, seconds: float) -> None:
-        credit = self.credit
-        self._worker.block(lambda: self.credit != credit, seconds, why=_wire.IN_AHEAD)
-        self._window.begin_slice()
-
-    def _has_left_bound(self) -> bool:
-        return self._may_go_on() or not self._window.is_final()
 
     def _yield(self, outcome: bytes, trailer: bytes = b"") -> None:
         self._worker.send(_wire.frame(_wire.YIELD, b"".join((self.mark, outcome, trailer))))
