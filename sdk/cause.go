@@ -183,7 +183,8 @@ func (l *causeList) addRegistered(k *causeKind, err error, who readers) {
 	c := shared.Cause{Name: k.name, Text: err.Error()}
 	if k.typ != nil {
 		var failure error
-		if c.Value, failure = encodeCause(err, who); failure != nil {
+		c.Value, failure = encodeCause(err, who)
+		if failure != nil {
 			l.add(shared.Cause{Name: unsentCause, Text: failure.Error()}, nil)
 		}
 	}

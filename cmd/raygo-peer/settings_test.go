@@ -67,7 +67,7 @@ func TestEveryFlagHasAVariableAndAKey(t *testing.T) {
 		"size": "1GiB", "size|off": "1GiB", "share": "0.5", "number": "1", "k=v,...": "a=1", "int": "7",
 		"duration": "7s", "bool": "true", "string": "x", "stringArray": "/ip4/127.0.0.1/tcp/1",
 		"debug|info|warn|error": "warn", "text|json": "json", "public|private": "private",
-		"user|namespaces|landlock|process-group": "landlock", "write|sync|off": "sync",
+		"user|namespaces|landlock|process-group": "landlock", "write|sync|off": "write",
 		"on-need|always|random": "always",
 	}
 	newSettings().flagNames(func(f *pflag.Flag) {

@@ -202,6 +202,7 @@ func isSettled(folder string) bool {
 func (s Shelf) describeAnew(f *Folder, job string) error {
 	here := ipc.FolderPlace{Host: lockdir.Host(), Dir: dirOf(f.path)}
 	f.JobFolder = ipc.JobFolder{ID: filepath.Base(f.path), Job: job, Written: here, Held: here}
+	f.Retention = s.Retention
 	if _, err := os.Stat(filepath.Join(f.path, lockName)); err == nil {
 		f.Open = true
 		return nil
