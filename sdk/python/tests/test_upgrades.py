@@ -144,10 +144,9 @@ def test_what_cannot_be_upgraded(session):
         raygo.upgrade(actor, counter(2))
 
 
-def test_an_actor_of_an_earlier_release_is_not_upgraded(session, monkeypatch):
-    with monkeypatch.context() as earlier:
-        earlier.setattr(_interface, "UPGRADE_RULES", ())
-        actor = counter(1, checkpoint=True).remote()
+def test_an_actor_whose_worker_has_other_rules_is_not_upgraded(session, monkeypatch):
+    actor = counter(1, checkpoint=True).remote()
+    monkeypatch.setattr(_interface, "UPGRADE_RULES", _interface.UPGRADE_RULES + 1)
     with pytest.raises(RaySystemError, match=r"before 0\.8\.0"):
         raygo.upgrade(actor, counter(2))
     assert raygo.get(actor.add.remote()) == 1

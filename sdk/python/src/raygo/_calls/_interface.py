@@ -41,8 +41,7 @@ ATTRIBUTES = {
 # The keywords under which an upgrade sends these.
 SCRIPT_CLASSES, KEEP, DROP = "classes of the script", "names to keep", "names to drop"
 # An actor keeps the raygo of its job, also through an upgrade. This number changes with the rules by which that judges.
-# It must be a tuple of pairs: in a stored job of 0.7.0, the worker makes a dict of it.
-UPGRADE_RULES = (("upgrade rules", b"2"),)
+UPGRADE_RULES = 2
 READ_ONLY = "__ray_read_only__"  # only the actor's worker looks at it
 DECORATOR = "__ray_invocation_decorator__"
 
@@ -80,7 +79,6 @@ class Interface(NamedTuple):
     methods: dict[str, Method]
     options: dict[str, Any]
     code: str = ""  # see `_identity.of_class`; it is empty for an actor without a name, and before 0.6.0
-    upgrade_rules: object = None  # UPGRADE_RULES. A stored actor of a release before 0.8.0 has something else.
 
     def groups(self) -> set[str | None]:
         """Return the concurrency groups that methods name."""
@@ -90,7 +88,7 @@ class Interface(NamedTuple):
         """Return the `Meta`. Parameters are left out if there is no room for them."""
         for keep in (True, False):
             methods = {name: (m.parameters if keep else None, m.yields, m.options) for name, m in self.methods.items()}
-            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code, self.upgrade_rules), 5)
+            data = pickle.dumps((self.name, self.is_async, methods, self.options, self.code), 5)
             if len(data) > _COMPRESS_ABOVE:
                 data = zlib.compress(data, 1)
             if len(data) <= _MAX_META:
@@ -107,7 +105,7 @@ def parse(meta: bytes) -> Interface:
         raise ValueError(f"Python cannot call the methods of an actor that is written in Go: {meta[3:].decode()}")
     name, is_async, methods, options, *more = pickle.loads(meta if meta[:1] == _PICKLE else zlib.decompress(meta))
     methods = {name: Method(*fields[:3]) for name, fields in methods.items()}
-    return Interface(name, is_async, methods, options, *more[:2])
+    return Interface(name, is_async, methods, options, *more[:1])
 
 
 def describe(cls: type) -> Interface:
@@ -121,7 +119,7 @@ def describe(cls: type) -> Interface:
     if type(cls).__call__ is not type.__call__:  # the metaclass decides what the constructor gets
         methods["__init__"] = methods["__init__"]._replace(parameters=None)
     is_async = any(inspect.iscoroutinefunction(f) or inspect.isasyncgenfunction(f) for f in functions.values())
-    return Interface(cls.__name__, is_async, methods, {}, upgrade_rules=UPGRADE_RULES)
+    return Interface(cls.__name__, is_async, methods, {})
 
 
 def _takes_nothing(cls: Any) -> bool:

@@ -9,13 +9,12 @@ import zlib
 from collections.abc import Mapping
 from typing import Any
 
-from raygo._calls import _call, _identity
+from raygo._calls import _call, _identity, _interface
 from raygo._calls._actors import Actor
-from raygo._calls._interface import DROP, KEEP, SCRIPT_CLASSES, UPGRADE_RULES, Interface
+from raygo._calls._interface import DROP, KEEP, SCRIPT_CLASSES, Interface
 from raygo._env import _guest, _runtime_env
 from raygo._objects import _session, _values
 from raygo._protocol import _wire
-from raygo.exceptions import RaySystemError
 
 _QUERY_FIELD = 33
 _CLASS, _ARGS = 1, 2  # of an Upgrade
@@ -34,12 +33,6 @@ def upgrade(
         )
     if unknown := interface.groups() - {None, *old.options.get("concurrency_groups", ())}:
         raise ValueError(f"an upgrade cannot add concurrency groups, and the actor lacks {sorted(map(str, unknown))}")
-    if old.upgrade_rules != UPGRADE_RULES:
-        raise RaySystemError(
-            f"{old.name} was not upgraded: it keeps the raygo before 0.8.0 that has created it, whose upgrades can "
-            "keep old code unnoticed. Read its state, as with actor.__ray_call__.remote(vars), and give "
-            "that to a new actor"
-        )
     meta = interface._replace(options=old.options, code=_identity.of_class(cls)).encode()
     code = _pickled(cls)
     of_guest, _ = _guest.runtime_env(env)
@@ -79,9 +72,27 @@ def _classes_of_script(room: int) -> tuple[list[str], bytes]:
         del chosen[len(chosen) * 7 // 8 :]
 
 
+class _RulesCheck:
+    """Is unpickled as `()`, but only by a raygo with our rules for upgrades.
+
+    Only the actor's worker knows which raygo it has: a new program may have created the actor in a job of an old one.
+    """
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        def check(module: str, rules: int) -> tuple[()]:  # It is local so that it travels by value.
+            if getattr(sys.modules.get(module), "UPGRADE_RULES", None) != rules:
+                raise RuntimeError(
+                    "the actor's job keeps a raygo before 0.8.0, whose upgrades can keep old code unnoticed. Read the "
+                    "actor's state, as with actor.__ray_call__.remote(vars), and give that to an actor in a new job"
+                )
+            return ()
+
+        return check, (_interface.__name__, _interface.UPGRADE_RULES)
+
+
 def _pickled(cls: type) -> bytes:
     """Pickle a class as `Source` does. It must stand alone, since the actor's job outlives this program's objects."""
-    code, refs = _values.pickled((cls, (), False))
+    code, refs = _values.pickled((cls, _RulesCheck(), False))
     if refs:
         raise ValueError(
             f"{cls.__name__} uses a ref or a handle through a global or a closure, which cannot move to the actor's "
