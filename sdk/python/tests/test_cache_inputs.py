@@ -163,26 +163,25 @@ def test_writes_temporary_files_and_the_reads_of_other_tasks_do_not_count(projec
     assert [project.run(script) for _ in range(2)] == [["work"], []]
 
 
-def test_what_libraries_read_in_the_home_need_not_be_declared(project):
+def test_what_libraries_read_in_their_own_folders_need_not_be_declared(project):
     script = """
-    import library, mimetypes, netrc, pathlib
+    import library, mimetypes, pathlib
 
     @cached
     def work():
         ran("work")
         mimetypes.init()
-        netrc.netrc()
-        library.read("~/.local/share/library/table")
+        library.read("~/.cache/library/table")
 
     raygo.get(work.remote())
     """
     library = "import os\nread = lambda name: open(os.path.expanduser(name)).read()"
-    files = {"home/.netrc": "", "home/.local/share/library/table": "", "home/table": ""}
+    files = {"home/.cache/library/table": "", "home/.app/table": ""}
     write(project.folder, files | {"site-packages/library.py": library})
     project.env |= {"HOME": str(project.folder / "home"), "PYTHONPATH": str(project.folder / "site-packages")}
     assert [project.run(script) for _ in range(2)] == [["work"], []]
-    for read in 'library.read("~/table")', '(pathlib.Path.home() / ".netrc").read_text()':
-        project.run(script.replace("netrc.netrc()", read))
+    for read in 'library.read("~/.app/table")', '(pathlib.Path.home() / ".cache/library/table").read_text()':
+        project.run(script.replace("mimetypes.init()", read))
         assert "which inputs does not list" in project.err
 
 
@@ -212,6 +211,22 @@ def test_a_result_is_not_stored_under_files_that_it_was_not_made_from(project):
     (project.folder / "edits").unlink()
     project.run(script)
     assert project.out == "[2, 2]\n"
+
+
+def test_a_result_is_not_stored_if_its_worker_may_have_kept_an_input_that_it_read_unseen(project):
+    script = """
+    import functools, subprocess
+    load = functools.cache(lambda: subprocess.getoutput("cat kept"))
+    kept = raygo.remote(memoize="v1", inputs=["kept"])(lambda n: load())
+    if open("kept").read() == "1":
+        raygo.get(kept.remote(0))
+        open("kept", "w").write("2")
+    print(raygo.get(kept.remote(1)))
+    """
+    write(project.folder, {"kept": "1"})
+    project.run(script)
+    project.run(script)
+    assert project.out == "2\n"
 
 
 def test_calls_that_share_a_look_at_a_folder_miss_no_edit(project):

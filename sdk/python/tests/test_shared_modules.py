@@ -144,6 +144,21 @@ def test_a_cached_function_declares_what_the_import_has_read(peer, tmp_path):
     assert "weights, which inputs does not list" in drive(peer, tmp_path, module, script.replace("INPUT", "")).stderr
 
 
+def test_no_result_is_stored_under_an_input_that_has_changed_since_the_import(peer, tmp_path):
+    script = """
+    first = raygo.remote(memoize="v1", inputs=[PATH])(lambda: evaluate("TEXT"))
+    second = raygo.remote(memoize="v1", inputs=[PATH])(lambda: evaluate("TEXT"))
+    if open(PATH).read() == "1":
+        raygo.get(first.remote())
+        edit("weights", "2")
+    print(raygo.get(second.remote()))
+    """.replace("PATH", repr(str(tmp_path / "weights")))
+    module = "import subprocess\nTEXT = subprocess.getoutput(f'cat {WEIGHTS}')"
+    write(tmp_path, {"weights": "1"})
+    drive(peer, tmp_path, module, script)
+    assert drive(peer, tmp_path, module, script).stdout == "12\n"
+
+
 def test_cached_functions_share_one_import_but_no_worker(peer, tmp_path):
     script = """
     first = raygo.remote(memoize="v1", inputs=["a"])(lambda: evaluate("LOADER, os.getpid()"))

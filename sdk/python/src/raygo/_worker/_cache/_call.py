@@ -95,6 +95,8 @@ class Call:
             looks += [_looks.before_call(self._path(name)) for name in (*self._declared, *self._arguments)]
         except Exception as error:
             self._refuse(error)
+        for index, look in enumerate(looks):
+            look.note_use(is_declared=index < len(self._declared))
         _cached.paths.clear()
         _cached.unnamed.clear()
         _class_names.of_this_call.clear()
@@ -205,7 +207,9 @@ class Call:
         for look in after + left:
             for path in look.outdated:
                 if path not in outputs and _reads.versions.get(path) != look.files[path]:
-                    raise IncomparableError(f"{self._shown(path)} has changed since its worker read it")
+                    raise IncomparableError(
+                        f"{self._shown(path)} has changed since its worker read it, or may have read it"
+                    )
 
     def _note_undeclared(self, use: _reads.Use, looks: list[Look]) -> None:
         for path in use.to_declare if self._promise.is_declared else ():

@@ -66,12 +66,26 @@ class Look:
 
         # The files that have changed since this worker read them.
         self.outdated = [file for file, version in self.files.items() if _reads.versions.get(file, version) != version]
+        self._is_used = False
         self.took = time.monotonic() - self.began
         self.burst_ends = 0.0  # by monotonic()
         if len(self.files) >= _MANY:
             if len(_shared) >= _MAX_SHARED:
                 _shared.clear()
             _shared[path] = self
+
+    def note_use(self, is_declared: bool) -> None:
+        """Note that a call gets these files. Shared modules may have read a declared one before its last change."""
+        if self._is_used:
+            return
+        self._is_used = True
+        began, now = _reads.shared_import_began, time.time_ns()
+        for file, version in self.files.items():
+            if is_declared and 0 < began < version[2] <= now and file not in _reads.versions:
+                _reads.may_keep(file, None)
+                self.outdated.append(file)
+            else:
+                _reads.may_keep(file, version)
 
     def _list(self) -> None:
         waiting, entered = _matches(self.path), set()

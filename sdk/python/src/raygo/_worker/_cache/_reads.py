@@ -27,10 +27,12 @@ _CALLER = "raygo._worker._cache._call"  # the module that calls a cached functio
 _SYSTEM = ("/etc/", "/usr/lib/", "/usr/share/", "/run/", "/var/cache/")
 _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "TRITON_CACHE_DIR", "NUMBA_CACHE_DIR")
 
-# Each file as it was when it was last opened for reading. The oldest go at the bound.
+# Each file as it was when it was last opened for reading, or else as `may_keep` was told. The oldest go at the bound.
 versions: dict[str, Version] = {}
 # The digest of each file that has run as a module, as it was then.
 executed: dict[str, str] = {}
+# When the import of shared_modules began, by time_ns(), or 0. A worker inherits that import from its template.
+shared_import_began = 0
 
 
 class Use:
@@ -80,6 +82,12 @@ def watching() -> Iterator[Use]:
         outer.to_declare |= _use.to_declare
         outer.unpickled |= _use.unpickled
         _use, _is_watching = outer, was_watching
+
+
+def may_keep(path: str, version: Version) -> None:
+    """Note that native code may have read a file unseen, and kept the content. Only a read by Python renews that."""
+    if len(versions) < MAX_FILES:
+        versions.setdefault(path, version)
 
 
 def version(path: str) -> Version:
@@ -185,11 +193,11 @@ def _is_for_user(path: str, frame: FrameType | None) -> bool:
 def _is_to_declare(path: str, frame: FrameType | None) -> bool:
     """Say whether `inputs` must list a file that the code in a frame opens.
 
-    Libraries, the standard one too, read their own files in the system's folders, in Python's and in the hidden ones of
-    the home. A file there is the user's only if the job works in its folder, or if the user's code opens it itself.
+    Libraries, the standard one too, read their own files in the system's folders and in Python's. A file there is the
+    user's only if the job works in its folder, or if the user's code opens it itself.
     """
     here = f"{os.getcwd()}/"
-    starts = (*_SYSTEM, f"{sys.prefix}/", f"{sys.base_prefix}/", os.path.expanduser("~/."))
+    starts = (*_SYSTEM, f"{sys.prefix}/", f"{sys.base_prefix}/")
     if not any(path.startswith(start) and not (path.startswith(here) and here.startswith(start)) for start in starts):
         return True
     while frame and str(frame.f_globals.get("__name__")).partition(".")[0] == "pathlib":

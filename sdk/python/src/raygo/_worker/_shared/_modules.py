@@ -26,6 +26,7 @@ def load() -> None:
     global _is_imported
     names = _runtime_env.current()["shared_modules"]
     before, began = set(sys.modules), time.time_ns()
+    _reads.shared_import_began = began
     with _reads.watching() as use:
         for name in names:
             importlib.import_module(name)
