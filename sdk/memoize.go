@@ -203,6 +203,10 @@ func (c *cachedCall) call(ctx context.Context, function body, out *outbound) err
 			return nil
 		}
 	}
+	if outdated := inputs.NoteUse(names, before); outdated != "" {
+		c.note.Refusal = outdated + " has changed since its worker may have read it"
+		return function(ctx, out)
+	}
 	if err := function(ctx, out); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
@@ -22,6 +23,7 @@ var (
 	noise  = raygo.Func2(noiseFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
 	padded = raygo.Func1(paddedFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
 	local  = raygo.Func0(localFn)
+	kept   = raygo.Func1(keptFn, raygo.MemoizeVersion("v1"))
 	salted = raygo.Func1(saltedFn, raygo.MemoizeVersion("v1"), raygo.Inputs())
 )
 
@@ -155,6 +157,38 @@ func TestACachedResultFollowsTheFileThatItsCallDeclares(t *testing.T) {
 	south := run("south", 0)
 	wantReused(t, "of two for one call", 1, south, run("south", 1))
 	wantReused(t, "when the file is as before", 1, north, run("north", 1))
+}
+
+var keptFiles sync.Map
+
+// keptFn returns what a file had when this process first read it.
+func keptFn(_ context.Context, path string) (any, error) {
+	content, err := os.ReadFile(path)
+	first, _ := keptFiles.LoadOrStore(path, string(content))
+	return first, err
+}
+
+func TestNoResultIsStoredUnderAnInputThatItsWorkerHasSeenChange(t *testing.T) {
+	t.Parallel()
+	p, path := peertest.Cluster(t, 1).Peer(0), filepath.Join(t.TempDir(), "table")
+	job := func(contents ...string) (last any) {
+		ctx, s := p.Session(t)
+		defer s.Close()
+		for _, content := range contents {
+			err := os.WriteFile(path, []byte(content), 0o600)
+			if err == nil {
+				last, err = raygo.Get(ctx, kept.Options(raygo.Inputs(path)).Remote(ctx, path))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		return last
+	}
+	job("old", "new")
+	if got := job("new"); got != "new" {
+		t.Errorf("the next job got %q from a file with \"new\"", got)
+	}
 }
 
 func TestWithoutInputsOnlyOneJobReusesAResult(t *testing.T) {

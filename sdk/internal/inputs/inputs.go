@@ -28,6 +28,8 @@ const (
 	settled = 2 * time.Second
 	// maxContents bounds contents. At the bound it is emptied.
 	maxContents = 10_000
+	// maxUsed bounds used. Further inputs are not remembered.
+	maxUsed = 100_000
 )
 
 // stamp changes with the files of one input.
@@ -38,6 +40,12 @@ var contents = struct {
 	sync.Mutex
 	of map[stamp]stamp
 }{of: map[stamp]stamp{}}
+
+// used has the stamp that each input had when this process first ran a call with it.
+var used = struct {
+	sync.Mutex
+	first map[string]stamp
+}{first: map[string]stamp{}}
 
 // Validate returns an error unless the names are local paths or globs, with at most maxBytes in all.
 func Validate(names []string, maxBytes int) error {
@@ -81,6 +89,23 @@ func Changed(names []string, before, after []byte) string {
 		}
 	}
 	return ""
+}
+
+// NoteUse notes that a call runs with these results of Look. It names an input that an earlier call has had with other
+// content, which the process may have kept, or returns "".
+func NoteUse(names []string, stamps []byte) (outdated string) {
+	used.Lock()
+	defer used.Unlock()
+	for i, name := range names {
+		now := stamp(stamps[i*len(stamp{}):])
+		first, isKnown := used.first[name]
+		if !isKnown && len(used.first) < maxUsed {
+			used.first[name] = now
+		} else if isKnown && first != now {
+			outdated = name
+		}
+	}
+	return outdated
 }
 
 func stampOf(name string) (stamp, error) {
