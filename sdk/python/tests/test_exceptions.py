@@ -136,6 +136,31 @@ def test_a_class_that_only_the_worker_has_keeps_its_bases():
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="it has no exception groups")
+@pytest.mark.parametrize("way", WAYS)
+def test_class_attributes_come_before_those_of_the_task_s_error(way):
+    class DownError(Exception):
+        peer, ip, function_name = "database", "192.0.2.7", property(lambda self: self.args[0])
+
+    error = caught(DownError, lambda: DownError("query"), way)
+    assert (error.peer, error.ip, error.function_name) == ("database", "192.0.2.7", "query")
+
+
+def test_a_class_that_refuses_subclasses_is_caught_by_its_bases():
+    class FinalError(KeyError):
+        def __init_subclass__(cls):
+            raise TypeError("final")
+
+    error = caught(KeyError, lambda: FinalError("k"))
+    assert isinstance(error, RayTaskError) and type(error.cause) is FinalError
+
+
+def test_pydantic_s_error_is_caught_by_its_class():
+    pydantic = pytest.importorskip("pydantic")
+    error = caught(pydantic.ValidationError, lambda: pydantic.TypeAdapter(int).validate_python("many"))
+    assert isinstance(error, RayTaskError) and isinstance(error, ValueError)
+    assert [each["input"] for each in error.errors()] == ["many"]
+
+
 def test_groups():
     group, base_group = ExceptionGroup, BaseExceptionGroup  # noqa: F821
     error = caught(group, lambda: group("all", [Gone(1, tries=2), group("some", [Prefixed("a")])]))

@@ -7,7 +7,7 @@ import contextlib
 import functools
 from collections.abc import Callable
 from types import MemberDescriptorType
-from typing import Any
+from typing import Any, cast
 
 _State = tuple[tuple[Any, ...], dict[str, Any], dict[str, Any]]
 _ARGS = vars(BaseException)["args"]  # a subclass may hide it behind a property
@@ -68,7 +68,7 @@ class RayTaskError(RayError):
         return f"RayTaskError({self.function_name}: {self.cause!r})"
 
     def as_instanceof_cause(self) -> RayTaskError:
-        """Return this error as an instance of its cause's class too, if that can be subclassed.
+        """Return this error as an instance of its cause's class too, or of the nearest base that can be subclassed.
 
         Exceptions that would silently end the caller's program or loop are excluded: SystemExit and
         KeyboardInterrupt stay a plain RayTaskError, and StopIteration becomes a RuntimeError.
@@ -101,16 +101,35 @@ def _combined(plain: RayTaskError, text: Callable[[], str]) -> RayTaskError:
     if group:  # a group that is an Exception may hold nothing else
         wrapped = [e if isinstance(e, Exception) else RayTaskError(plain.function_name, repr(e), e) for e in group[1]]
         group = group[0], [e.as_instanceof_cause() if isinstance(e, RayTaskError) else e for e in wrapped]
-    try:
-        error: RayTaskError = _blank(type(name, (RayTaskError, base), members), group)
-    except Exception:
-        _warn_once(type(cause).__name__)
+    error = _subclass_instance(name, base, members, cause, group)
+    if error is None:
         return plain
     args, slots, fields = _state(cause)
-    _fill(error, (args, slots, vars(plain) | fields | {"cause": cause}))
+    own = {key: value for key, value in vars(plain).items() if not hasattr(type(cause), key)}
+    _fill(error, (args, slots, own | fields | {"cause": cause}))
     if cause.__cause__ is not None:
         error.__cause__ = cause.__cause__
     return error
+
+
+def _subclass_instance(
+    name: str, base: type, members: dict[str, Any], cause: BaseException, group: tuple[Any, ...]
+) -> RayTaskError | None:
+    """Make a RayTaskError that is a `base` too, or else an instance of the nearest of its bases that allows that."""
+    for each in base.__mro__:
+        if not issubclass(each, BaseException):
+            continue
+        with contextlib.suppress(Exception):
+            cls = type(name, (RayTaskError, each), members)
+            try:
+                error: RayTaskError = _blank(cls, group)
+            except TypeError:  # It is written in C or Rust, and tells pickle how to make one.
+                make, args, *_ = cast(Any, cause.__reduce__())
+                error = each.__new__(cls, *args) if make is each else getattr(cls, make.__name__)(*args)
+            if isinstance(error, cls):
+                return error
+        _warn_once(base.__name__)
+    return None
 
 
 def _members(error: BaseException) -> tuple[Any, ...]:
@@ -164,7 +183,7 @@ def _warn_once(name: str) -> None:
 
     logging.getLogger(__name__).warning(
         f"raygo: a task raised {name}, which cannot be subclassed, so `except {name}` will not catch it. "
-        "Catch RayTaskError, and find the original in its `cause`."
+        "Catch a base class or RayTaskError, and find the original in its `cause`."
     )
 
 
