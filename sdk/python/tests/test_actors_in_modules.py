@@ -1,6 +1,5 @@
 """Actor classes that a module decorates. They travel by value, since their names stand for the decorated class."""
 
-import re
 import sys
 
 from peers import run, write
@@ -8,8 +7,7 @@ from peers import run, write
 
 def test_methods_call_super(tmp_path):
     service = """
-        import cloudpickle, functools, raygo, threading
-        LOCK = threading.Lock()  # A copy of the globals could not have this.
+        import cloudpickle, functools, raygo
         def logged(method):
             @functools.wraps(method)
             def wrapper(self):
@@ -23,8 +21,7 @@ def test_methods_call_super(tmp_path):
         @raygo.remote(checkpoint=True)
         class Actor(Base):
             def __init__(self): super().__init__()
-            def plain(self):
-                with LOCK: return super().plain() + 1
+            def plain(self): return super().plain() + 1
             @logged
             @logged
             def wrapped(self): return super().wrapped() + 1 + self.wrapped.was_called
@@ -41,81 +38,84 @@ def test_methods_call_super(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == "[2, 3, 2]\n" * 2
 
 
-SPLIT = """
-    import raygo
-    MODEL, SEEN, COUNT, UNREAD, LIMIT = None, [], 0, None, 5
-    class Base:
-        def look(self): return MODEL, SEEN, self.count, LIMIT
-    @raygo.remote
-    class Actor(Base):
+SERVICE = """
+    import functools, raygo
+    MODEL, SEEN, COUNT, LIMIT, UNSET = None, [], 0, 5, object()
+    @raygo.remote(checkpoint=True)
+    class Actor:
         def __init__(self):
-            global MODEL, UNREAD
-            MODEL = UNREAD = "model"
+            global MODEL
+            MODEL = "model"
             SEEN.append(LIMIT)
         @property
         def count(self): return COUNT
+        @staticmethod
+        def model(): return MODEL
+        @functools.cache
+        def seen(self): return SEEN
         def add(self):
             global COUNT
             COUNT += 1
+        def look(self, given=UNSET):
+            return MODEL, self.model(), Actor.model(), self.seen(), self.count, given is UNSET, type(self) is Actor.me()
+        @classmethod
+        def me(cls): return cls
 """
 
 
-def test_each_global_whose_change_a_method_misses_is_named(tmp_path):
-    script = "import raygo, service\nraygo.get(service.Actor.remote().add.remote())"
-    write(tmp_path, {"service.py": SPLIT, "main.py": script})
-    warnings = re.findall(r"(\S+) does not see .* the global (\w+)", run(sys.executable, tmp_path / "main.py").stderr)
-    assert warnings == [("Base.look", "MODEL"), ("Base.look", "SEEN"), ("Actor.count", "COUNT")]
-
-
-def test_the_warning_s_advice_gives_all_methods_the_same_globals(tmp_path):
+def test_all_methods_share_one_copy_of_the_caller_s_globals_also_after_a_restore(tmp_path):
     script = """
         import raygo, service
-        actor = raygo.remote(service.Actor).remote()
-        actor.add.remote()
+        service.LIMIT = 6
+        actor = service.Actor.remote()
+        for _ in range(2):
+            raygo.get(actor.add.remote())
+            print(*raygo.get(actor.look.remote()))
+            raygo.kill(actor, no_restart=False)
+    """
+    write(tmp_path, {"service.py": SERVICE, "main.py": script})
+    done = run(sys.executable, tmp_path / "main.py")
+    assert done.stdout == "model model model [6] 1 True True\nmodel model model [6] 2 True True\n"
+
+
+def test_an_upgrade_keeps_the_globals_that_it_is_told_to(tmp_path):
+    script = """
+        import raygo, service
+        actor = service.Actor.remote()
+        raygo.get(actor.add.remote())
+        actor = raygo.upgrade(actor, service.Actor, keep=["MODEL", "SEEN", "COUNT"])
         print(*raygo.get(actor.look.remote()))
     """
-    write(tmp_path, {"service.py": SPLIT.replace("    @raygo.remote\n", ""), "main.py": script})
-    done = run(sys.executable, tmp_path / "main.py")
-    assert done.stdout == "model [5] 1 5\n"
-    assert "warning" not in done.stderr
+    write(tmp_path, {"service.py": SERVICE, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "model model model [5] 1 True True\n"
 
 
-def test_each_kind_of_method_keeps_its_own_values_and_objects(tmp_path):
+def test_a_global_that_cannot_be_copied_is_refused_with_advice_that_works(tmp_path):
     service = """
-        import os, raygo
-        PID, UNSET, STATS = os.getpid(), object(), {}
+        import raygo, threading
+        LOCK = threading.Lock()
         @raygo.remote
-        class Actor:
-            stats = STATS
-            def __init__(self, limit=UNSET):
-                self.first = PID, limit is UNSET, self.stats is STATS
-            def look(self): return self.first, PID == os.getpid(), UNSET is not None
+        class Decorated:
+            def look(self): return LOCK.locked()
+        class Plain:
+            def look(self): return LOCK.locked()
     """
     script = """
-        import os, raygo, service
-        print(raygo.get(service.Actor.remote().look.remote()) == ((os.getpid(), True, True), True, True))
+        import raygo, service
+        try:
+            service.Decorated.remote()
+        except TypeError as error:
+            print("ray.remote(Decorated).remote()" in str(error))
+        print(raygo.get(raygo.remote(service.Plain).remote().look.remote()))
     """
     write(tmp_path, {"service.py": service, "main.py": script})
+    assert run(sys.executable, tmp_path / "main.py").stdout == "True\nFalse\n"
+
+
+def test_plain_pickle_finds_a_static_method_by_its_name(tmp_path):
+    script = "import pickle, service\nprint(pickle.loads(pickle.dumps(service.Actor.model)) is service.Actor.model)"
+    write(tmp_path, {"service.py": SERVICE, "main.py": script})
     assert run(sys.executable, tmp_path / "main.py").stdout == "True\n"
-
-
-def test_the_constructor_s_connection_does_not_travel_with_a_task_of_the_module(tmp_path):
-    service = """
-        import raygo, sqlite3
-        DB, ALL = None, []
-        @raygo.remote
-        def task(): return DB, ALL
-        @raygo.remote
-        class Actor:
-            def __init__(self):
-                global DB
-                DB = sqlite3.connect(":memory:")
-                ALL.append(DB)
-            def fan_out(self): return raygo.get(task.remote())
-    """
-    script = "import raygo, service\nprint(raygo.get(service.Actor.remote().fan_out.remote()))"
-    write(tmp_path, {"service.py": service, "main.py": script})
-    assert run(sys.executable, tmp_path / "main.py").stdout == "(None, [])\n"
 
 
 def test_a_class_may_have_a_partial_method(tmp_path):

@@ -319,15 +319,21 @@ def test_namesakes_that_were_sent_before_any_function_had_a_version_are_reused(p
     assert project.out == "True\n"
 
 
-def test_a_worker_says_that_plain_cloudpickle_has_brought_a_second_class(project):
-    script = """
+@pytest.mark.parametrize("start", ["", "raygo.shutdown()"], ids=["in the job", "between two jobs"])
+def test_plain_cloudpickle_and_a_cached_result_bring_one_class(project, start):
+    script = f"""
     import cloudpickle
     Kind = enum.Enum("Kind", "TRAIN TEST")
-    judge = raygo.remote(type("Judge", (), {"load": lambda self, blob, kind: cloudpickle.loads(blob).name})).remote()
-    raygo.get(judge.load.remote(cloudpickle.dumps(Kind.TEST), cached(lambda: Kind.TRAIN).remote()))
+    {start}
+    blob = cloudpickle.dumps(Kind.TRAIN)
+    raygo.init("local", ignore_reinit_error=True)
+    judge = raygo.remote(type("Judge", (), {{"is_same": lambda self, blob, kind: cloudpickle.loads(blob) is kind}}))
+    actor = judge.remote()
+    print(raygo.get(actor.is_same.remote(blob, cached(lambda: Kind.TRAIN).remote())))
     """
-    project.run(script)
-    assert project.err.count("this process has two classes Kind") == 1
+    for _ in range(2):
+        project.run(script)
+        assert project.out == "True\n"
 
 
 def test_a_class_that_the_call_has_defined_may_come_back_from_its_subtasks(project):

@@ -105,7 +105,41 @@ def test_threads_follow_the_cpus_unless_the_user_says():
     assert raygo.get(threads.options(runtime_env={"env_vars": {"OMP_NUM_THREADS": "7"}}).remote()) == "7"
 
 
-@pytest.mark.not_detached("its workers may be of an older release, so each function keeps a class of its own")
+def new_counter():
+    calls = []
+
+    def count(*_):
+        calls.append(None)
+        return os.getpid(), len(calls)
+
+    return raygo.remote(count)
+
+
+def counts_from_one(results):
+    """Say whether each worker has counted its own calls, and no others."""
+    return all(count == [pid for pid, _ in results[: i + 1]].count(pid) for i, (pid, count) in enumerate(results))
+
+
+def test_each_remote_has_its_own_captured_state():
+    assert {raygo.get(new_counter().remote())[1] for _ in range(20)} == {1}
+    in_task = raygo.remote(max_calls=1)(lambda: raygo.get(new_counter().remote())[1])
+    assert {raygo.get(in_task.remote()) for _ in range(3)} == {1}
+
+
+def test_a_remote_function_keeps_its_captured_state_with_other_options_and_callers():
+    counter = new_counter()
+    call = raygo.remote(lambda function: raygo.get(function.remote()))
+    assert counts_from_one([raygo.get(counter.options(name=f"call {n}").remote()) for n in range(8)])
+    counter = new_counter()
+    assert counts_from_one([raygo.get(call.remote(counter)) for _ in range(8)])
+
+
+def test_equal_closures_share_their_memoized_results():
+    table = {"rate": 2}
+    results = [raygo.get(raygo.remote(memoize=True)(lambda: (table, os.urandom(8))).remote()) for _ in range(3)]
+    assert results == results[:1] * 3
+
+
 def test_functions_that_are_made_in_a_loop_are_freed():
     session = _session.current()
     gc.collect()

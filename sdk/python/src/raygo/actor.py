@@ -16,13 +16,13 @@ from __future__ import annotations
 
 import functools
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
-from types import SimpleNamespace
+from types import FunctionType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, overload
 
 from raygo._calls import _actor_options, _actors, _interface
 from raygo._calls._actors import Actor
 from raygo._calls._source import Source, yields
-from raygo._objects import _session
+from raygo._objects import _reducers, _session
 from raygo._protocol._ids import ActorID
 
 if TYPE_CHECKING:
@@ -162,6 +162,7 @@ class _Template:
 
     def __init__(self, cls: type) -> None:
         self.cls = cls
+        self._twins: dict[str, tuple[FunctionType, FunctionType]] = {}  # each method with its twin, by name
 
     # Both are made late: while the class is unpickled, its methods may need this object before it has any.
     @functools.cached_property
@@ -171,6 +172,24 @@ class _Template:
     @functools.cached_property
     def interface(self) -> _interface.Interface:
         return _interface.describe(self.cls)
+
+    def attribute(self, name: str) -> Any:
+        """Return an attribute of the class. If a module has decorated that, a method is given as an equal function.
+
+        Such a class travels by value, since its name stands for the decorated one. If pickle found a method under that
+        name, the method would get the imported module's globals, while `__init__` has a copy of them.
+        """
+        cls, value = self.cls, getattr(self.cls, name)
+        if type(value) is not FunctionType or not value.__qualname__.startswith(f"{cls.__qualname__}."):
+            return value
+        if not _reducers.is_decorated(cls):
+            return value
+        if self._twins.get(name, (None,))[0] is not value:
+            twin = FunctionType(value.__code__, value.__globals__, None, value.__defaults__, value.__closure__)
+            for each in (*functools.WRAPPER_ASSIGNMENTS, "__kwdefaults__", "__dict__"):
+                setattr(twin, each, getattr(value, each))
+            self._twins[name] = value, twin
+        return self._twins[name][1]
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _Template, (self.cls,)
@@ -284,7 +303,7 @@ class ActorClass(Generic[T]):
     def __getattr__(self, name: str) -> Any:
         if name == "_ray_template" or (name.startswith("__") and name.endswith("__")):
             raise AttributeError(f"'ActorClass' object has no attribute {name!r}")
-        return getattr(self._ray_template.cls, name)
+        return self._ray_template.attribute(name)
 
     def __setattr__(self, name: str, value: Any) -> None:
         if self._is_class_variable(name):  # as in `Counter.made += 1`, which instances have to see

@@ -7,7 +7,7 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, overload
 
-from raygo._calls import _call, _groups, _options
+from raygo._calls import _call, _captured, _groups, _options
 from raygo._calls._source import Source
 from raygo._env import _late, _runtime_env, _threads
 from raygo._objects import _class_names, _session, _values
@@ -136,7 +136,7 @@ class RemoteFunction(Generic[Handle]):
         """Define the function with its options at the peer, and return what `_class` caches."""
         retry = self._options.get("retry_exceptions")
         retry_on = tuple(retry) if isinstance(retry, (list, tuple)) else ()
-        code = self._source.code(session, retry_on, self._returns == "dynamic")
+        code = self._source.code(session, retry_on, self._returns == "dynamic", bool(self._options.get("memoize")))
         self._additions = code.additions
         is_described = self._memo and self._memo.pickled is code.pickled[0]
         if isinstance(self._options.get("memoize"), str) and not is_described:
@@ -168,14 +168,18 @@ class RemoteFunction(Generic[Handle]):
         return f"<remote function {self._source.name}>"
 
     def __getstate__(self) -> tuple[Any, ...]:
-        if self._options.get("max_concurrent_calls"):  # the copy shares the limit, even if captured values change
-            return self._function, self._options, self._source.identity
-        return self._function, self._options
+        # The copy shares the limit, even if captured values change.
+        identity = (self._source.identity,) if self._options.get("max_concurrent_calls") else ()
+        if not self._source.tag or self._options.get("memoize"):
+            return self._function, self._options, *identity
+        return self._function, self._options, *(identity or ("",)), self._source.tag
 
     def __setstate__(self, state: tuple[Any, ...]) -> None:
-        RemoteFunction.__init__(self, Source(state[0]), state[1])
-        if len(state) > 2:
-            self._source.identity = state[2]
+        function, options, *rest = state
+        identity, tag, *_ = *rest, "", ""
+        RemoteFunction.__init__(self, Source(function, tag, is_copy=True), options)
+        if identity:
+            self._source.identity = identity
 
 
 @overload
@@ -206,7 +210,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
     81
 
     The function and the globals that it uses are pickled at its first call. In IPython and
-    Jupyter that is done again in each cell.
+    Jupyter that is done again in each cell. A worker has one copy of them for each `remote`.
 
     - A `functools.cache` in a script starts empty for each remote function, and for each call of an `Executor`.
       One in a module is filled once in each worker.
@@ -252,7 +256,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         return ActorClass(function, options)
     if not callable(function) or isinstance(function, RemoteFunction):
         raise TypeError(f"remote() takes a plain function or a class, or options as keywords; got {function!r}")
-    return RemoteFunction(Source(function), options)
+    return RemoteFunction(Source(function, _captured.new_tag(function)), options)
 
 
 def _digest_of(cls: type) -> str:

@@ -123,7 +123,7 @@ class Definitions(Walk):
         return vars(cls)
 
     def _class(self, cls: type) -> Any:
-        """The order of the members does not count, since a pickle does not keep it."""
+        """The order of the members does not count here."""
         members = {name: self._value(value) for name, value in self._members(cls).items() if _counts(cls, name, value)}
         return type(cls), cls.__bases__, sorted(members.items()), self._value(_fields(cls))
 

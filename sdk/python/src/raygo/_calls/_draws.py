@@ -6,7 +6,6 @@ that it imports.
 
 from __future__ import annotations
 
-import contextlib
 import linecache
 import pickle
 import re
@@ -14,9 +13,7 @@ from collections.abc import Iterable, Iterator
 from types import BuiltinFunctionType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-import cloudpickle
-
-from raygo._calls import _notices
+from raygo._calls import _captured, _notices
 from raygo._env import _search
 from raygo._objects import _random, _reducers
 
@@ -57,7 +54,7 @@ def _causes(target: Any) -> Iterator[str]:
     for function in functions:
         words = _reducers.names_in(function.__code__)
         if not _reducers.has_name(function):
-            for name, value in _variables(function).items():
+            for name, value in _captured.variables(function).items():
                 yield from _copied(name, value, all_words, functions)
         elif not all_words & _SEEDS:
             for found in re.finditer(_SEEDING, "".join(linecache.getlines(function.__code__.co_filename))):
@@ -69,7 +66,7 @@ def _causes(target: Any) -> Iterator[str]:
 def _copied(name: str, value: Any, words: set[str], functions: list[FunctionType]) -> Iterator[str]:
     if type(value) in (MethodType, BuiltinFunctionType) and _random.is_generator(value.__self__):
         # The seed() of the module would not reach this copy, but one that was imported beside it does.
-        if not any(_SEEDS & _variables(function).keys() for function in functions):
+        if not any(_SEEDS & _captured.variables(function).keys() for function in functions):
             yield (
                 f"{name} captures a copy of this program's random generator. Call it through its module, as in "
                 f"random.{value.__name__}()"
@@ -91,18 +88,8 @@ def _reached(target: Any) -> list[FunctionType]:
         if _search.is_installed(function.__code__.co_filename):
             continue
         found.append(function)
-        for value in _variables(function).values():
+        for value in _captured.variables(function).values():
             pending += (
                 map(vars(value).get, _reducers.names_in(function.__code__)) if type(value) is ModuleType else [value]
             )
     return found
-
-
-def _variables(function: FunctionType) -> dict[str, Any]:
-    """Return the globals and the variables of its closure that a function reads."""
-    names = cloudpickle.cloudpickle._extract_code_globals(function.__code__)
-    variables = {name: function.__globals__[name] for name in names if name in function.__globals__}
-    for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-        with contextlib.suppress(ValueError):  # it is not set yet
-            variables[name] = cell.cell_contents
-    return variables

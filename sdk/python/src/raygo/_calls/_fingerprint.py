@@ -239,7 +239,7 @@ class Walk:
         if _is_raygos(value, "RemoteFunction"):
             return self._ordered("remote", [value._function, *map(value._options.get, _OF_REMOTE)])
         if cls in (_reducers.CACHED, functools.cached_property):
-            return self._ordered("cached", [getattr(value, name) for name in _own_code.WRAPPED[cls]])
+            return self._ordered("cached", [getattr(value, name) for name in _reducers.WRAPPED[cls]])
         if module.startswith("numba.") and hasattr(value, "py_func"):  # its pickle has a random ID
             return self._ordered("compiled", [value.py_func, getattr(value, "targetoptions", None)])
         if cls is getattr(sys.modules.get("numpy"), "ufunc", None) and value.__name__.endswith("(vectorized)"):

@@ -42,6 +42,12 @@ class Key(Definitions):
     def _members(self, cls: type) -> Mapping[str, Any]:
         return self._members_sent.get(cls, vars(cls))
 
+    def _class(self, cls: type) -> Any:
+        """A call can see the order of a class's attributes."""
+        members = self._members(cls).items()
+        names = [name for name, value in members if name[:1] != "_" and _reducers.is_constant(value)]
+        return super()._class(cls), names
+
     def _of_compound(self, value: Any) -> bytes:
         if issubclass(type(value), ObjectRef) and value._entry.is_put:  # The peer compares other refs.
             return _of_put(self._session, value)

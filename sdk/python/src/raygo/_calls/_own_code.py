@@ -11,25 +11,12 @@ import functools
 import importlib.machinery
 import sys
 from collections.abc import Iterator
-from types import CellType, CodeType, MethodType
+from types import CellType, CodeType
 from typing import Any, NamedTuple
 
 from raygo._env import _search
-from raygo._objects._reducers import CACHED
 
 ABSENT: Any = object()  # the value of a variable that is not set
-
-# The attributes in which Python's wrappers keep their functions.
-WRAPPED: dict[type, tuple[str, ...]] = {
-    staticmethod: ("__func__",),
-    classmethod: ("__func__",),
-    MethodType: ("__func__",),
-    property: ("fget", "fset", "fdel"),
-    functools.cached_property: ("func",),
-    functools.partial: ("func",),
-    functools.partialmethod: ("func",),
-    CACHED: ("__wrapped__",),
-}
 
 
 class Uses(NamedTuple):

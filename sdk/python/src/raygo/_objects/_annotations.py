@@ -9,7 +9,7 @@ import inspect
 import sys
 from collections.abc import Callable
 from types import FunctionType
-from typing import Any
+from typing import Any, cast
 
 ARE_LAZY = sys.version_info >= (3, 14)
 _FORWARD_REFS: dict[str, Any] = {}
@@ -32,12 +32,26 @@ def of(owner: Any) -> dict[str, Any]:
 
 
 def evaluated(function: FunctionType) -> FunctionType:
-    """A copy of a function whose `__annotations__` can be read."""
+    """The function to pickle in the place of this one: its `__annotations__` can be read."""
+    if sys.version_info >= (3, 14) and function.__code__.co_name == "__annotate__":
+        # `update_wrapper` puts this among an object's fields. Its closure has all the namespace of a class.
+        return _giving(annotationlib.call_annotate_function(function, annotationlib.Format.FORWARDREF))
+    if not getattr(function, "__annotate__", None):
+        return function
     copy = FunctionType(function.__code__, function.__globals__, None, function.__defaults__, function.__closure__)
     for name in ("__name__", "__qualname__", "__module__", "__doc__", "__kwdefaults__", "__dict__"):
         setattr(copy, name, getattr(function, name))
     copy.__annotations__ = of(function)
     return copy
+
+
+def _giving(annotations: dict[str, Any]) -> FunctionType:
+    def annotate(format: int) -> dict[str, Any]:
+        if format > 3:  # annotationlib.Format.STRING, which Python derives from the others
+            raise NotImplementedError
+        return dict(annotations)
+
+    return cast(FunctionType, annotate)
 
 
 def reduce_forward_ref(ref: Any) -> Any:

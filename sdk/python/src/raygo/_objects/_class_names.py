@@ -26,6 +26,7 @@ _MAX_TWINS = 16  # classes that equal an earlier one. A definition that has made
 
 # A worker names no classes, since the tasks that it runs differ between runs.
 is_worker = False
+job = ""  # the ID of this process's job, while it has one
 # This hashes a class, or returns "" if it cannot. It is set once a function has a version, as other programs need none.
 digest: Callable[[type], str] | None = None
 
@@ -42,8 +43,6 @@ _unclaimed: weakref.WeakSet[type] = weakref.WeakSet()
 _arrived_unknown: weakref.WeakSet[type] = weakref.WeakSet()
 # The classes that a worker's running call was the first to pickle. The worker empties this before each call.
 of_this_call: weakref.WeakSet[type] = weakref.WeakSet()
-# The latest class that has arrived without a name, by its module and its __name__.
-_without_name: weakref.WeakValueDictionary[tuple[str, str], type] = weakref.WeakValueDictionary()
 _is_hashing = contextvars.ContextVar("raygo_is_hashing", default=False)
 
 _track = cloudpickle._lookup_class_or_track
@@ -148,51 +147,47 @@ def _digest(cls: type) -> str:
         _is_hashing.reset(token)
 
 
-def _class_for(id_and_name: str | None, new: Any) -> Any:
-    """Return this process's class for the one in a pickle. That is `new` if it has none."""
+def for_plain_pickle(cls: type) -> dict[str, str]:
+    """Return what plain cloudpickle says of a class beside its ID. It may write a file, so the name is for one job."""
+    if not job:  # No process could tell that the pickle is of this run. So cached results have the ID too.
+        _names.setdefault(cls, "")
+        return {"job": "", "name": ""}
+    return {"job": job, "name": _names.get(cls, "") if is_worker else of(cls)}
+
+
+def in_plain_pickle(id: str | None, said: dict[str, str] | None) -> str | None:
+    """Return what `class_for` takes. `said` is what `for_plain_pickle` has returned, if it was called."""
+    return id + said["name"] if id and said and said["job"] == job else id
+
+
+def class_for(id_and_name: str | None, new: Any) -> Any:
+    """Return this process's class for the one in a pickle. That is `new` if it has none, which may be None."""
     id, mark, rest = (id_and_name or "").partition(UNKNOWN)
     name = mark + rest
     if not name:
-        cls = _track(id_and_name, new)
-        if cls is new and isinstance(cls, type):  # as from a file or a result, whose ID for it is the same in each run
+        cls = _class_by_id.get(id) if new is None else _track(id_and_name, new)
+        if id and cls is new and isinstance(cls, type):  # as from a file or a result, whose ID is the same in each run
             _names[cls] = ""
-            _without_name[cls.__module__, cls.__name__] = cls
-            _warn_of_two(cls)
         return cls
     with cloudpickle._DYNAMIC_CLASS_TRACKER_LOCK:
         cls = _by_id(id, name, new) if id else _by_name(name, new)
-    if name == UNKNOWN:
+    if cls is not None and name == UNKNOWN:
         _arrived_unknown.add(cls)
-    elif not id and cls is new:
-        _warn_of_two(cls)
     return cls
 
 
-def _warn_of_two(cls: type) -> None:
-    """Warn if one namesake has come with only a name and another with only an ID. Nothing says that they are one."""
-    key = cls.__module__, cls.__name__
-    plain = _without_name.get(key)
-    if plain is None or _names.get(plain) != "":
-        return
-    if any((each.__module__, each.__name__) == key for each in list(_unclaimed)):
-        del _without_name[key]
-        print(
-            f"raygo: warning: this process has two classes {cls.__name__}, one from a cached result, and their "
-            "instances are never equal. If cloudpickle.loads has brought the same class, define that in a module",
-            file=sys.stderr,
-        )
-
-
-def _by_name(name: str, new: type) -> type:
-    cls = _classes.setdefault(name, new)
+def _by_name(name: str, new: type | None) -> type | None:
+    cls = _classes.get(name, new)
+    if cls is None:
+        return None
     if cls is new:
-        _names[cls] = name
+        _classes[name], _names[cls] = cls, name
         _unclaimed.add(cls)
     _in_results.add(cls)
     return cls
 
 
-def _by_id(id: str, name: str, new: type) -> type:
+def _by_id(id: str, name: str, new: type | None) -> type | None:
     known: type | None = _class_by_id.get(id)
     if known is not None and (_names.get(known) != "" or name == UNKNOWN):
         return known
@@ -200,7 +195,9 @@ def _by_id(id: str, name: str, new: type) -> type:
         new = known
     cls = _classes.get(name)
     # A cached result does not say which run's class it means. So the one that it has got stands for all equal ones.
-    if new is known or cls is None or not (cls in _unclaimed or (cls in _in_results and _digest_in(name))):
+    if known is not None or cls is None or not (cls in _unclaimed or (cls in _in_results and _digest_in(name))):
+        if new is None:
+            return None
         if name != UNKNOWN and (cls is None or name not in _given):
             _classes[name] = new
         cls = new
@@ -211,4 +208,4 @@ def _by_id(id: str, name: str, new: type) -> type:
     return cls
 
 
-cloudpickle._lookup_class_or_track = _class_for
+cloudpickle._lookup_class_or_track = class_for

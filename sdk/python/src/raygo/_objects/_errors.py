@@ -10,10 +10,10 @@ import pickle
 import reprlib
 import zlib
 from collections import deque
-from collections.abc import Callable
 from typing import Any, NoReturn
 
 from raygo._objects import _reducers, _store, _values
+from raygo._objects._reducers import Call
 from raygo._objects._refs import ObjectRef, keep_for_ever
 from raygo._objects._session import Session
 from raygo._protocol import _failures
@@ -48,16 +48,6 @@ class Unsent:
         raise AttributeError(f"{self._text} did not come with the task's exception, so it has no {name}: {self._why}")
 
 
-class _Later:
-    """Becomes `make(*args)` when it is unpickled."""
-
-    def __init__(self, make: Callable[..., Any], *args: Any) -> None:
-        self._call = make, args
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return self._call
-
-
 def encode(
     session: Session,
     error: BaseException,
@@ -75,7 +65,7 @@ def encode(
     except Exception:
         data = b""
     if len(data) > 2 * _MAX_INLINE:  # it has countless small fields
-        data = pickle.dumps(_Later(_rebuild, packer.classes(cause), _short(cause), (), ((), {}, {})), 5)
+        data = pickle.dumps(Call(_rebuild, packer.classes(cause), _short(cause), (), ((), {}, {})), 5)
         packer.lost.append("this exception's fields are too large to send")
     if cause is error and isinstance(error, (ValueError, pickle.PicklingError)):
         packer.lost += [advice for sign, advice in _ADVICE.items() if sign in str(error.args[:1])]
@@ -107,11 +97,11 @@ class Packer:
         """Pack an exception, with those that it has as causes, members or fields."""
         if id(error) in self._packed:
             return self._packed[id(error)][1]
-        self._packed[id(error)] = error, _Later(UnserializableException, _short(error))  # if it leads to itself
+        self._packed[id(error)] = error, Call(UnserializableException, _short(error))  # if it leads to itself
         if self._depth < _MAX_DEPTH:
             self._depth += 1
             links = [None if link is None else self.exception(link) for link in (error.__cause__, error.__context__)]
-            packed = _Later(_link, self._by_its_own_rule(error) or self._by_fields(error), *links)
+            packed = Call(_link, self._by_its_own_rule(error) or self._by_fields(error), *links)
             self._packed[id(error)] = error, packed
             self._depth -= 1
         return self._packed[id(error)][1]
@@ -129,7 +119,7 @@ class Packer:
             if not isinstance(pickle.loads(data), BaseException):
                 return None
             notes = self._field("__notes__", vars(error).get("__notes__"))
-            return _Later(_or_stand_in, self._loaded(data, error), self.classes(error), _short(error), notes)
+            return Call(_or_stand_in, self._loaded(data, error), self.classes(error), _short(error), notes)
         except Exception:
             return None
 
@@ -143,7 +133,7 @@ class Packer:
             {name: self._field(name, value) for name, value in slots.items()},
             {name: self._field(name, value) for name, value in fields.items()},
         )
-        return _Later(_rebuild, self.classes(error), _short(error), members, state)
+        return Call(_rebuild, self.classes(error), _short(error), members, state)
 
     def _field(self, name: str, value: object) -> object:
         """Pack one field. If it cannot be pickled, it becomes an `Unsent`, and `name` is noted in `lost`."""
@@ -155,20 +145,20 @@ class Packer:
             try:
                 packed: object = self._loaded(_pickled(value), value)
             except Exception as why:
-                packed = _Later(Unsent, _short(value), str(why))
+                packed = Call(Unsent, _short(value), str(why))
                 self.lost.append(f"{name} of this exception could not be sent: {why}")
             self._packed[id(value)] = value, packed
         return self._packed[id(value)][1]
 
-    def _loaded(self, data: bytes, value: object) -> _Later:
+    def _loaded(self, data: bytes, value: object) -> Call:
         """Return the placeholder for `data`, the pickle of `value`. A large one is compressed, and may be stored."""
         if compressed := len(data) > _COMPRESS_ABOVE:
             data = zlib.compress(data, 1)
         if self._session and compressed and len(data) > self._room:
             _stored.append(_store.put(self._session, _values.encode(data)))
-            return _Later(_load_stored, _stored[-1].binary(), _short(value))
+            return Call(_load_stored, _stored[-1].binary(), _short(value))
         self._room -= len(data)
-        return _Later(_load, data, compressed, _short(value))
+        return Call(_load, data, compressed, _short(value))
 
 
 def _pickled(value: object) -> bytes:

@@ -7,29 +7,44 @@ from __future__ import annotations
 
 import ast
 import contextvars
+import enum
 import functools
 import itertools
+import operator
 import pickle
 import sys
 import weakref
 from collections.abc import Callable
-from types import CodeType, FunctionType, ModuleType
+from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, cast
 
 import cloudpickle
 
-from raygo._objects import _annotations, _class_names, _lazy_imports, _sentinels, _tensors
+from raygo._objects import _annotations, _lazy_imports, _sentinels, _tensors
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
 CACHED = type(functools.cache(abs))
+# The attributes in which Python's wrappers keep their functions.
+WRAPPED: dict[type, tuple[str, ...]] = {
+    staticmethod: ("__func__",),
+    classmethod: ("__func__",),
+    MethodType: ("__func__",),
+    property: ("fget", "fset", "fdel"),
+    functools.cached_property: ("func",),
+    functools.partial: ("func",),
+    functools.partialmethod: ("func",),
+    CACHED: ("__wrapped__",),
+}
+SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+_HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8  # in a class's __flags__
 _DISPATCHING = cast(FunctionType, functools.singledispatch(abs)).__code__
 _SLACK = 4 << 10  # bytes beside an Arrow slice that are not worth a copy
 
 # These track the classes that are pickled by value, as those of a script are. A class in `_sent` was defined in this
 # process, so an arriving copy must not overwrite it.
 _sent: weakref.WeakSet[type] = weakref.WeakSet()
-# The classes that have arrived by value, each with its `full_name`. cloudpickle keeps only the last part of that.
+# The classes that have arrived by value, each with its `full_name`.
 # Sending one on does not make it this process's own.
 _copies: weakref.WeakKeyDictionary[type, str] = weakref.WeakKeyDictionary()
 # The latest of those for each qualified name.
@@ -40,11 +55,23 @@ members_sent: contextvars.ContextVar[dict[type, dict[str, Any]]] = contextvars.C
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
 
+class Call:
+    """Is unpickled as the result of a call."""
+
+    def __init__(self, function: Callable[..., Any], *args: Any) -> None:
+        self._reduced = function, args
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return self._reduced
+
+
 @functools.lru_cache(1024)
 def reducer_of(cls: type) -> Reducer | None:
     """Return how instances of a class travel, if that is not as pickle has it."""
     if issubclass(cls, BaseException):
         return _exception
+    if issubclass(cls, enum.Enum) and not has_name(cls):
+        return _member
     if cls is _lazy_imports.TYPE:
         return _lazy_imports.reduce
     if cls is itertools.count and sys.version_info >= (3, 14):
@@ -55,6 +82,8 @@ def reducer_of(cls: type) -> Reducer | None:
         return lambda sentinel: NotImplemented if has_name(sentinel) else _sentinels.reduce(sentinel)
     if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
         return _tensors.reduce
+    if cls.__module__ == "dataclasses" and cls.__name__.endswith("_TYPE"):
+        return _marker_of_dataclasses
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}
     if "pyarrow.lib.Array" in names:  # tables and batches are pickled as their arrays
         return _arrow
@@ -66,6 +95,13 @@ def reducer_of(cls: type) -> Reducer | None:
         return _memmap
     if any(name.startswith("scipy.sparse") and name.endswith("._cs_matrix") for name in names):
         return _sparse
+    if "pydantic._internal._validate_call.ValidateCallWrapper" in names:
+        return _validated_call
+    if issubclass(cls, property) and cls not in cloudpickle.Pickler.dispatch_table:
+        return _property
+    own = {name for base in cls.__mro__[:-1] for name in vars(base)}
+    if "__getattr__" in own and own.isdisjoint(("__reduce__", "__reduce_ex__", "__setstate__")):
+        return _forwarding
     return {CACHED: _cached, functools.cached_property: _cached_property}.get(cls)
 
 
@@ -85,12 +121,59 @@ def _exception(error: BaseException) -> Any:
     return _blank, (type(error), _members(error)), _state(error), None, None, _fill
 
 
+def _member(member: Any) -> Any:
+    # pickle would look it up by its value, whose copy may equal nothing, as that of a function does.
+    cls = type(member)
+    if cls._member_map_.get(member._name_) is not member:  # It is several flags.
+        return NotImplemented
+    return operator.getitem, (Call(getattr, cls, "_member_map_"), member._name_)
+
+
+def _forwarding(value: Any) -> Any:
+    # pickle asks the empty copy for __setstate__, and a __getattr__ that reads a field then recurses without end.
+    make, args, state, *items = value.__reduce_ex__(5)
+    fields, slots = state if type(state) is tuple and len(state) == 2 else (state, {})
+    steps = [Call(object.__setattr__, value, *slot) for slot in slots.items()]
+    if fields:
+        steps.append(Call(dict.update, Call(object.__getattribute__, value, "__dict__"), fields))
+    return make, args, steps, *items, operator.is_  # Loading the steps does the work, so the setter does nothing.
+
+
+def _property(value: Any) -> Any:
+    # pickle refuses a subclass of property, whose constructor may take other arguments.
+    functions = Call(property.__init__, value, value.fget, value.fset, value.fdel, value.__doc__)
+    steps = functions, Call(dict.update, Call(vars, value), vars(value)) if hasattr(value, "__dict__") else None
+    return property.__new__, (type(value),), steps, None, None, operator.is_
+
+
+def _validated_call(wrapper: Any) -> Any:
+    # It keeps all globals of its module, which it needs only to make its validators.
+    if not getattr(wrapper, "__pydantic_complete__", True):
+        wrapper._create_validators()
+    make, args, (fields, slots), *_ = wrapper.__reduce_ex__(5)
+    return make, args, (fields, {name: value for name, value in slots.items() if name != "ns_resolver"})
+
+
+def complete(cls: type) -> None:
+    """Have a pydantic model look up the classes that it names. It would at its first use, but a worker lacks them."""
+    if vars(cls).get("__pydantic_complete__") is False and not has_name(cls):
+        rebuild = getattr(cls, "model_rebuild", None)
+        rebuild = rebuild or functools.partial(sys.modules["pydantic.dataclasses"].rebuild_dataclass, cls)
+        rebuild(raise_errors=False, _parent_namespace_depth=0)
+
+
 def _count(count: Any) -> Any:
     # Python 3.14 no longer pickles one, and only its text has its state, as in "count(7, 2)".
     try:
         return itertools.count, ast.literal_eval(repr(count).removeprefix("count").removesuffix(")") + ",)")
     except (SyntaxError, ValueError):  # It counts in fractions or the like.
         return NotImplemented
+
+
+def _marker_of_dataclasses(value: Any) -> Any:
+    # MISSING and the like are compared by identity.
+    module = sys.modules["dataclasses"]
+    return next(((getattr, (module, name)) for name, each in vars(module).items() if each is value), NotImplemented)
 
 
 def _alias(alias: Any) -> Any:
@@ -131,10 +214,25 @@ def _sparse(matrix: Any) -> Any:
 def has_name(function: Any) -> bool:
     """Say whether another process finds a function by its name."""
     module = getattr(function, "__module__", "__main__")
+    name = getattr(function, "__qualname__", getattr(function, "__name__", ""))
+    return _find(module, name) is function and not _travels_by_value(module)
+
+
+def is_decorated(cls: type) -> bool:
+    """Say whether the name of a module's class stands for what `remote` has made of it."""
+    return _actor_class_at(cls.__module__, cls.__qualname__) is cls
+
+
+def _actor_class_at(module: str, name: str) -> type | None:
+    found = None if module == "__main__" else _find(module, name)
+    return None if isinstance(found, type) else getattr(found, "__ray_actor_class__", None)
+
+
+def _find(module: str, name: str) -> object:
     found: object = sys.modules.get(module)
-    for part in getattr(function, "__qualname__", getattr(function, "__name__", "")).split("."):
+    for part in name.split("."):
         found = getattr(found, part, None)
-    return found is function and not _travels_by_value(module)
+    return found
 
 
 def is_imported(module: ModuleType) -> bool:
@@ -152,8 +250,25 @@ def names_in(code: CodeType) -> set[str]:
     return set(code.co_names).union(*(names_in(each) for each in code.co_consts if isinstance(each, CodeType)))
 
 
+def functions_in(value: Any) -> list[FunctionType]:
+    """List the functions that a value is or wraps, as a property does."""
+    inner = [value, *(getattr(value, name) for name in WRAPPED.get(type(value), ()))]
+    return [each for each in inner if type(each) is FunctionType]
+
+
+def is_constant(value: Any) -> bool:
+    """Say whether a value is a scalar, or a tuple of constants."""
+    return type(value) in SCALARS or (type(value) is tuple and all(map(is_constant, value)))
+
+
+def is_written_in_python(cls: type) -> bool:
+    """Say whether a class statement or the like has made a class."""
+    return cls.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE
+
+
 def _cached(function: Any) -> Any:
-    if has_name(function):
+    # A method of a decorated class has to share the copied globals of the others.
+    if has_name(function) and not _actor_class_at(function.__module__, function.__qualname__.rpartition(".")[0]):
         return NotImplemented
     fields = {name: value for name, value in vars(function).items() if name != "cache_parameters"}
     return _cache, (function.__wrapped__, function.cache_parameters()), fields
@@ -179,21 +294,11 @@ def _register(function: Any, registry: dict[type, Any]) -> None:
         function.register(cls, implementation)
 
 
-def of_class(cls: type, reduced: Any) -> Any:
-    """Amend cloudpickle's reduction of a class, which would overwrite the class when a copy of it comes home."""
-    if reduced is NotImplemented or len(reduced) < 6:
-        return reduced
+def of_class(cls: type, make: Any, arguments: Any, fill: Any, state: Any) -> Any:
+    """Return a reduction of a class that does not overwrite the class when a copy of it comes home."""
     if cls not in _copies:
         _sent.add(cls)
-    if _annotations.ARE_LAZY and vars(cls).get("__annotate_func__"):  # cloudpickle drops that function
-        reduced[2][0]["__annotations__"] = _annotations.of(cls)
-    make, args = reduced[:2]
-    if vars(cls).get("__slots__") and make.__name__ == "_make_skeleton_class":
-        # Otherwise the copy's instances have a dict, and the class itself cannot take them back.
-        args = (*args[:3], {**args[3], "__slots__": vars(cls)["__slots__"]}, *args[4:])
-    if make.__name__.startswith("_make_skeleton_"):
-        args = (*args[:-2], _class_names.for_pickle(cls, args[-2]), args[-1])
-    return make, args, (reduced[5], reduced[2], full_name(cls)), None, None, _set_class
+    return make, arguments, (fill, state, full_name(cls)), None, None, _set_class
 
 
 def full_name(cls: type) -> str:

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from raygo._objects import _logs
+from raygo._objects import _class_names, _logs
 from raygo._objects._attempt import Attempt, Resident
 from raygo._objects._deaths import Deaths
 from raygo._objects._stalls import Stalls
@@ -571,6 +571,7 @@ def activate(session: Session | None) -> None:
     """Make a session the one that calls use."""
     global _active
     _active = session
+    _class_names.job = session.job if session else ""
 
 
 def current() -> Session:

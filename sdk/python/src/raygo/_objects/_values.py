@@ -23,7 +23,7 @@ from typing import Any, TypeVar
 
 import cloudpickle
 
-from raygo._objects import _annotations, _lazy_imports, _reducers, _repeatable
+from raygo._objects import _annotations, _classes, _lazy_imports, _reducers, _repeatable
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._protocol import _cbor, _failures
 from raygo._protocol._arena import ALIGNMENT, aligned
@@ -32,7 +32,7 @@ from raygo._protocol._wire import U32
 T = TypeVar("T")
 
 CBOR, RAW, PICKLE, BUFFERS, GO = range(5)  # formats
-SCALARS = frozenset({type(None), bool, int, float, str, bytes})
+SCALARS = _reducers.SCALARS
 
 # The format, the bytes in parts, their size in all, and the refs inside the value.
 Encoded = tuple[int, list[bytes | memoryview], int, list[ObjectRef[Any]]]
@@ -61,15 +61,20 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
 
     dispatch_table = ChainMap({CodeType: _reduce_code}, *cloudpickle.Pickler.dispatch_table.maps)
 
+    classes: _classes.Writer | None = None  # Most pickles need none.
+
     def _dynamic_function_reduce(self, function: FunctionType) -> Any:
         if _lazy_imports.TYPE:
             _lazy_imports.resolve_for(function)
-        lazy = getattr(function, "__annotate__", None)
-        reduced = super()._dynamic_function_reduce(_annotations.evaluated(function) if lazy else function)
+        function = _annotations.evaluated(function)
+        make, (*definition, empty), *rest = super()._dynamic_function_reduce(function)
         if _lazy_imports.TYPE:
-            submodules = reduced[2][1].get("_cloudpickle_submodules", [])
+            submodules = rest[0][1].get("_cloudpickle_submodules", [])
             submodules[:] = itertools.filterfalse(_lazy_imports.is_hidden, submodules)
-        return reduced
+        # Functions that share a variable of a closure go on sharing it, as cloudpickle has them share their globals.
+        cells = zip(function.__closure__ or (), empty or (), strict=True)
+        shared = tuple(self.globals_ref.setdefault(id(cell), (new, cell))[0] for cell, new in cells)
+        return make, (*definition, shared or None), *rest
 
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""
@@ -78,7 +83,14 @@ class Pickler(cloudpickle.Pickler):  # type: ignore[misc]
             reduced = _reducers.of_function(value)
             return _repeatable.of_function(super().reducer_override(value)) if reduced is NotImplemented else reduced
         if issubclass(cls, type):
-            return _reducers.of_class(value, super().reducer_override(value))
+            _reducers.complete(value)
+            reduced = super().reducer_override(value)
+            if reduced is NotImplemented or len(reduced) < 6:
+                return reduced
+            self.classes = self.classes or _classes.Writer()
+            return self.classes.of_class(value, reduced)
+        if self.classes and self.classes.open and (reduced := self.classes.of_instance(value)) is not NotImplemented:
+            return reduced
         reducer = _reducers.reducer_of(cls)
         return NotImplemented if reducer is None or cls in self.dispatch_table else reducer(value)
 

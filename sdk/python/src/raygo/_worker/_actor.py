@@ -25,7 +25,7 @@ from raygo._worker import _exit, _process
 from raygo._worker._checkpoints import ASK, ASK_LAST, INDEX, LAST_INDEX, Saver
 from raygo._worker._functions import Functions
 from raygo._worker._lanes import Lane, MainLane, ThreadLane
-from raygo._worker._method import Call, Constructor, current, prepare_class
+from raygo._worker._method import Call, Constructor, current
 from raygo._worker._task import RESULT, Class, Task
 from raygo._worker._title import Title
 from raygo.exceptions import AsyncioActorExit
@@ -203,7 +203,6 @@ class Host:
         try:
             checkpoint = self.constructor.checkpoint() if self.saver else b""
             cls, args, kwargs = self.constructor.prepare()
-            warn_of_globals = prepare_class(cls)
             if self.saver:
                 self.saver.watch(cls, self.constructor.cls)
             if self.saver and checkpoint:
@@ -212,10 +211,7 @@ class Host:
                 self.saver.instance = self._instance
                 return None
             _process.explain_pid(cls.__init__, self._worker.pid)
-            try:
-                self._instance = await _instantiate(cls, args, kwargs)
-            finally:  # They may be why the constructor has failed.
-                warn_of_globals()
+            self._instance = await _instantiate(cls, args, kwargs)
             if self.saver:
                 self.saver.instance = self._instance
                 self.constructor.save(self.saver, INDEX)

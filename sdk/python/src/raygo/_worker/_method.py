@@ -8,7 +8,7 @@ from collections.abc import Callable
 from time import monotonic_ns
 from typing import Any
 
-from raygo._objects import _errors, _reducers
+from raygo._objects import _errors
 from raygo._objects._attempt import Attempt
 from raygo._protocol import _wire
 from raygo._worker._checkpoints import INDEX, LAST_INDEX, Saver
@@ -138,16 +138,3 @@ class Constructor(Call):
             return self.fail_with(failure)
         self._outcomes[:] = [self._outcome(0, None)]
         return self._result(_wire.STATUS_OK, monotonic_ns())
-
-
-def prepare_class(cls: type) -> Callable[[], None]:
-    """Prepare each copy of a module's decorated class among a class's bases. Call the result after the constructor."""
-    modules = []
-    for base in filter(_reducers.is_copy, cls.__mro__):
-        namesake = getattr(sys.modules.get(base.__module__), "__dict__", {}).get(base.__qualname__)
-        if template := getattr(namesake, "__dict__", {}).get("_ray_template"):
-            from raygo._worker import _module_class  # other actors start faster without it
-
-            _module_class.allow_super(base, template.cls)
-            modules.append(base.__module__)
-    return _module_class.watch_globals(cls, modules[0]) if modules else lambda: None

@@ -10,7 +10,7 @@ import os
 import sys
 import threading
 from collections.abc import Iterator, Mapping
-from types import FunctionType
+from types import FunctionType, SimpleNamespace
 from typing import Any
 
 from raygo._objects import _reducers, _sentinels
@@ -34,9 +34,18 @@ def _find(name: str) -> Any:
     if not name.startswith("__") and _UNFORKED.isdisjoint(sys.modules):
         found = _reducers.received.get(f"__main__.{name}") or _in_sight().get(name) or _at_fork.get(name)
         found = found or _sentinels.copies.get(("__main__", name))
+        found = found or _holder_of_nested(name)
         if found:
             return found
     raise AttributeError(f"module '__main__' has no attribute {name!r}")
+
+
+def _holder_of_nested(path: str) -> Any:
+    """Stand in for a class of the script of which only nested classes have come."""
+    prefix, received = f"__main__.{path}.", dict(_reducers.received)
+    inner = {name.removeprefix(prefix).partition(".")[0] for name in received if name.startswith(prefix)}
+    found = {name: received.get(prefix + name) or _holder_of_nested(f"{path}.{name}") for name in inner}
+    return SimpleNamespace(**found) if found else None
 
 
 def _in_sight() -> dict[str, Any]:

@@ -27,9 +27,9 @@ from importlib.machinery import SourceFileLoader
 from types import FunctionType, ModuleType
 from typing import Any
 
-from raygo._calls._own_code import ABSENT, WRAPPED, contents, is_attribute, is_own
+from raygo._calls._own_code import ABSENT, contents, is_attribute, is_own
 from raygo._env import _search
-from raygo._objects._reducers import names_in
+from raygo._objects._reducers import WRAPPED, names_in
 from raygo._objects._values import SCALARS
 from raygo._protocol._dicts import DICTS
 

@@ -12,8 +12,8 @@ from collections.abc import Callable, Mapping
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from raygo._calls._own_code import WRAPPED, contents, is_attribute
-from raygo._objects._reducers import names_in
+from raygo._calls._own_code import contents, is_attribute
+from raygo._objects._reducers import WRAPPED, names_in
 
 
 class Place(NamedTuple):

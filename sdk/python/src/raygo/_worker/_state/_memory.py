@@ -14,8 +14,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from raygo._objects._reducers import Call
 from raygo._worker._state import _rebuild
-from raygo._worker._state._rebuild import Call
 
 _MAX_COMPARED = 16  # views with gaps that are compared in pairs
 

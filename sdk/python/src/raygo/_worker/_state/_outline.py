@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator
 from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 
-from raygo._calls._own_code import WRAPPED, contents, is_attribute, is_own, with_inner
-from raygo._objects._reducers import full_name
+from raygo._calls._own_code import contents, is_attribute, is_own, with_inner
+from raygo._objects._reducers import WRAPPED, full_name
 
 
 class Outline(NamedTuple):

@@ -20,10 +20,10 @@ from typing import Any, NamedTuple
 
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
+from raygo._objects._reducers import Call, is_constant, is_written_in_python
 from raygo._objects._refs import ObjectRef, pickling
 from raygo._worker._state import _manifest, _memory, _outline, _rebuild
 from raygo._worker._state._code import Code
-from raygo._worker._state._rebuild import Call
 from raygo._worker._state._unsaved import Loss, Suspects
 
 Rule = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
@@ -33,7 +33,6 @@ _PROTOCOL = {"__reduce__", "__reduce_ex__", "__getstate__", "__setstate__", "__g
 _VIEWS: tuple[type, ...] = (memoryview, MappingProxyType, type({}.keys()), type({}.values()), type({}.items()))
 # The classes whose names begin so leave the attributes of a subclass out of their pickles.
 _FORGETFUL = ("datetime.date", "datetime.timedelta", "decimal.", "fractions.", "random.")
-_HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8  # in a class's __flags__
 
 # The built-in bases that `_rebuild.fill` knows, each with the arguments that make it again.
 _ITEMS: dict[type, Callable[[Any], tuple[Any, ...]]] = {
@@ -78,6 +77,7 @@ class Pickler(_values.Pickler):
         self._twins: list[Any] = []  # see `_outline.before_slots`
         self._table: _memory.Table | None = None
         self._suspects: Suspects = {}
+        self.classes = None
         self._private: dict[int, Any] = {}  # the arrays that must share no memory, by id()
 
     def pickle(self, value: Any, is_last: bool = False, among: set[int] | None = None) -> Pickled:
@@ -113,6 +113,8 @@ class Pickler(_values.Pickler):
     def reducer_override(self, value: Any) -> Any:
         """Say how a value is pickled, or return NotImplemented."""
         kind = type(value)
+        if self.classes and self.classes.open and (reduced := self.classes.of_instance(value)) is not NotImplemented:
+            return reduced
         try:
             rule = self._rules[kind]
         except KeyError:
@@ -147,7 +149,7 @@ class Pickler(_values.Pickler):
             return of_library
         if _reducers.reducer_of(kind):
             return super().reducer_override
-        base = next(base for base in kind.__mro__ if not _is_written_in_python(base))
+        base = next(base for base in kind.__mro__ if not is_written_in_python(base))
         if base not in _ITEMS or not {*authors} <= {*_ITEMS, Counter}:
             return None
         if self._code.is_own(kind.__module__):
@@ -195,7 +197,7 @@ class Pickler(_values.Pickler):
 
     def _filled(self, base: type, value: Any) -> Any:
         fields = fields_of(value)
-        early = {name: fields.pop(name) for name, item in list(fields.items()) if _is_constant(item)}
+        early = {name: fields.pop(name) for name, item in list(fields.items()) if is_constant(item)}
         made = type(value), base, self._code.loaded.get(id(value)), early
         is_own_dict = type(value).__dictoffset__ and vars(value) is value
         state = base, None if is_own_dict else fields, _ITEMS[base](value)
@@ -350,14 +352,6 @@ def _with_fields(value: Any) -> Any:
 
 def _name(cls: type) -> str:
     return f"{cls.__module__}.{cls.__name__}"
-
-
-def _is_written_in_python(cls: type) -> bool:
-    return cls.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) == _HEAP_TYPE
-
-
-def _is_constant(value: Any) -> bool:
-    return type(value) in _values.SCALARS or (type(value) is tuple and all(map(_is_constant, value)))
 
 
 @functools.lru_cache(64)

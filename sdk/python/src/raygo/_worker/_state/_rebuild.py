@@ -23,16 +23,6 @@ upgrade: Any = None  # an `Upgrade`, or None if this code has saved the checkpoi
 spared: dict[int, Any] = {}
 
 
-class Call:
-    """Is unpickled as the result of a call."""
-
-    def __init__(self, function: Callable[..., Any], *args: Any) -> None:
-        self._reduced = function, args
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return self._reduced
-
-
 class Parts(NamedTuple):
     """A checkpoint that needs more than one pickle. Any other is the pickle of the instance."""
 

@@ -13,13 +13,14 @@ import pickle
 import time
 from typing import Any
 
+from raygo._objects._reducers import Call
 from raygo._objects._refs import ObjectRef
 from raygo._protocol._dicts import DICTS
 from raygo._worker._state import _manifest, _rebuild, _unsaved
 from raygo._worker._state._activities import Activities
 from raygo._worker._state._code import Code
 from raygo._worker._state._pickler import Pickled, Pickler
-from raygo._worker._state._rebuild import Call, Parts
+from raygo._worker._state._rebuild import Parts
 from raygo._worker._state._settings import Settings
 from raygo._worker._state._unsaved import UnsavedError
 from raygo._worker._state._upgrade import Upgrade
