@@ -150,6 +150,41 @@ def test_a_change_through_another_name_outlasts_a_crash(session):
     assert steps_around_a_crash(Counter) == [0, 1, 3, 6]
 
 
+def test_a_field_stays_one_with_the_global_that_a_later_call_has_given_it(session):
+    settings = {"rate": 0}
+
+    class Follower:
+        def __init__(self):
+            self.steps, self.settings, self.padding = 0, {}, [[] for _ in range(50_000)]
+
+        def step(self):
+            self.steps += 1
+            if self.steps == 2:
+                self.settings = settings
+            elif self.steps > 2:
+                self.settings["rate"] += 1
+            return settings["rate"]
+
+    assert steps_around_a_crash(Follower) == [0, 0, 1, 2]
+
+
+def test_fields_stay_parts_of_large_globals(session):
+    accounts, grid = [{"sum": 0} for _ in range(1000)], np.zeros((100, 100))
+
+    class Clerk:
+        def __init__(self):
+            self.steps, self.account, self.row = 0, accounts[700], grid[3]
+
+        def step(self):
+            self.steps += 1
+            if self.steps > 2:
+                self.account["sum"] += 1
+                self.row += 1
+            return accounts[700]["sum"], grid.sum()
+
+    assert steps_around_a_crash(Clerk) == [(0, 0), (0, 0), (1, 100), (2, 200)]
+
+
 def test_a_level_that_a_later_call_sets_outlasts_a_crash(session):
     class Talker:
         steps = 0

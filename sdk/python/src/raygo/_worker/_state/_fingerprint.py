@@ -43,6 +43,7 @@ class _Pickler(pickle.Pickler):
     """Writes a pickle that cannot be loaded, of any value. It calls none of the user's methods for pickling."""
 
     code: Code
+    memories: list[Any]  # what has the memory of each array and tensor
 
     def reducer_override(self, value: Any) -> Any:
         kind = type(value)
@@ -68,9 +69,12 @@ class _Pickler(pickle.Pickler):
         if kind.__name__ == "generator":
             return value.gi_frame.f_lasti, dict(value.gi_frame.f_locals)
         if package == "torch" and hasattr(kind, "untyped_storage"):
+            self.memories.append(value.untyped_storage())
             return pickle.PickleBuffer(_memory.bytes_of(value.untyped_storage())) if value.is_cpu else value._version
         if package == "itertools" and kind.__name__ == "count":
             return repr(value)
+        if kind.__name__ == "ndarray":
+            self.memories.append(_memory.owner_of(value))
         if package in _DATA:
             reduced = value.__reduce_ex__(5)
             return reduced[1:3], [list(items) for items in reduced[3:5] if items]
@@ -87,13 +91,23 @@ def _standing_for(parts: Any) -> Any:
 
 def of(value: Any, code: Code) -> Fingerprint:
     """Return the fingerprint of a value. The actor's instance counts as empty, since it is saved anyway."""
+    return _read_through(value, code)[0]
+
+
+def objects_in(value: Any, code: Code) -> list[Any]:
+    """List a value and all that its fingerprint covers, with the memory of its arrays and tensors."""
+    _, pickler = _read_through(value, code)
+    return [*(each for _, each in pickler.memo.copy().values()), *pickler.memories]
+
+
+def _read_through(value: Any, code: Code) -> tuple[Fingerprint, _Pickler]:
     sink = _Sink()
     pickler = _Pickler(sink, 5)
-    pickler.code = code
+    pickler.code, pickler.memories = code, []
     try:
         pickler.dump(value)
     except RecursionError:  # where that happens depends on the caller
-        return Fingerprint(0, sys.maxsize)
+        return Fingerprint(0, sys.maxsize), pickler
     except (RuntimeError, pickle.PicklingError):  # a thread is changing it
         pass
-    return Fingerprint(sink.checksum, sink.size)
+    return Fingerprint(sink.checksum, sink.size), pickler

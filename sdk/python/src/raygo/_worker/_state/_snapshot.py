@@ -2,7 +2,7 @@
 
 Every checkpoint looks for changes outside the instance. An *audit* chooses the variables to save, and searches the
 instance and the process for what would be lost. It follows the constructor, the first call of each method, and any
-change of a variable. Further ones get a fixed share of the time.
+change of a variable or of the references to its value. Further ones get a fixed share of the time.
 """
 
 from __future__ import annotations
@@ -113,29 +113,32 @@ class State:
         self._settings.update(thorough=False)
         return pickled
 
-    def _pickle_with_variables(self, instance: Any, is_last: bool = False) -> Pickled:
+    def _pickle_with_variables(self, instance: Any, is_last: bool = False, among: set[int] | None = None) -> Pickled:
         if not self._variables.kept:
-            return self._pickler.pickle(instance, is_last)
+            return self._pickler.pickle(instance, is_last, among)
         # They come first, since a __setstate__ may read them.
         variables = [Call(_rebuild.assign, each.label, each.read()) for each in self._variables.kept]
-        return self._pickler.pickle(Call(_rebuild.last, variables, instance), is_last)
+        return self._pickler.pickle(Call(_rebuild.last, variables, instance), is_last, among)
+
+    def _pickle_with_shared(self, instance: Any) -> Pickled:
+        """Add the variables of which the pickle has a part. Each may have a part of a further one."""
+        while True:
+            saved = self._variables.parts()
+            pickled = self._pickle_with_variables(instance, among=saved)
+            saved.update(map(id, pickled.table.owners.values()) if pickled.table else ())
+            if not self._variables.keep_sharing(saved, self._pickler.can_pickle):
+                return pickled
 
     def _audit(self, instance: Any, is_last: bool = False) -> Pickled:
         began = time.thread_time()
         self._activities.check(thorough=True)
+        self._variables.audit(self._pickler.can_pickle)
+        pickled = self._pickle_with_shared(instance)
+        if is_last:
+            with contextlib.suppress(Exception):  # A handover must not fail for what only upgrades need.
+                pickled = self._pickle_with_variables(instance, is_last)
+        self._variables.note_references()
         fields = _unsaved.fields(instance, self._code)
-        shared = self._variables.mutable_values() & fields.keys()
-        if shared:
-            self._pickler.pickle(instance, among=shared)  # a __getstate__ may leave some out
-        shared.update(id(value) for value in self._variables.sharing_parts(fields) if self._pickler.can_pickle(value))
-        self._variables.audit(shared, self._pickler.can_pickle)
-
-        try:
-            pickled = self._pickle_with_variables(instance, is_last)
-        except Exception:
-            if not is_last:
-                raise
-            pickled = self._pickle_with_variables(instance)  # A handover must not fail for what only upgrades need.
         self._values.audit(fields, pickled.suspects, pickled.table.owners.values() if pickled.table else ())
         self._settings.update(thorough=True)
 

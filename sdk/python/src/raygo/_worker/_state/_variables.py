@@ -1,4 +1,7 @@
-"""Chooses the class attributes, globals and variables of closures that a checkpoint has: those that have changed."""
+"""Chooses the class attributes, globals and variables of closures that a checkpoint has: those that have changed.
+
+A value of which the checkpoint has any part is saved too, since a restore would otherwise separate the two.
+"""
 
 from __future__ import annotations
 
@@ -6,19 +9,18 @@ import enum
 import operator
 import pickle
 import sys
-from collections import deque
-from collections.abc import Callable, Container
+from collections.abc import Callable
 from types import FunctionType, ModuleType
 from typing import Any
 
 from raygo._calls._own_code import ABSENT, fields_of
 from raygo._objects import _lazy_imports
 from raygo._objects._values import SCALARS
-from raygo._worker._state import _fingerprint, _memory, _rebuild, _unsaved
+from raygo._worker._state import _fingerprint, _rebuild, _unsaved
 from raygo._worker._state._code import Code, Variable, shown
 
 _SMALL_BYTES = 2 << 10
-_CONTAINERS = (dict, list, set, deque)
+_SIGNS_OF_STATE = ("__dict__", "__slots__", "__setstate__", "__next__")
 
 
 class _Watched:
@@ -40,6 +42,9 @@ class Variables:
         self._code = code
         self._watched: dict[str, _Watched] = {}
         self.kept: list[Variable] = []
+        # The mutable parts of each value that is not kept, and how many references each part has had.
+        self._parts: dict[_Watched, list[Any]] = {}
+        self._references: list[list[int]] = []
         self.watch_new()
 
     def watch_new(self) -> None:
@@ -51,18 +56,6 @@ class Variables:
 
     def _all(self) -> list[_Watched]:
         return list(self._watched.values())  # Another thread's import may add some.
-
-    def mutable_values(self) -> set[int]:
-        """Return the id() of each value that the instance could change by way of a field."""
-        values = (watched.variable.read() for watched in self._all())
-        return {id(value) for value in values if _may_change(value) and not is_value(value)}
-
-    def sharing_parts(self, fields: _unsaved.Fields) -> list[Any]:
-        """Return the small values of which the instance has a part, such as an item or a view."""
-        values = (watched.value for watched in self._all() if watched.fingerprint.size <= _SMALL_BYTES)
-        small = [value for value in values if _may_change(value) and not is_value(value)]
-        in_instance = _changing_parts(fields) if small else set()
-        return [value for value in small if in_instance & _changing_parts(_unsaved.fields(value, self._code))]
 
     def share_constants(self, instance: Any) -> None:
         """Make each field that equals a constant of the code that very object. Programs compare with `is`."""
@@ -78,10 +71,19 @@ class Variables:
             return False
         if self._readers and not all(map(operator.is_, [read() for read in self._readers], self._values)):
             return False
-        return all(_fingerprint.of(each.value, self._code) == each.fingerprint for each in self._looked_into)
+        if self._count_references() != self._references:  # The instance may have taken a part.
+            return False
+        return all(_fingerprint.of(each.value, self._code) == each.fingerprint for each in self._parts)
 
-    def audit(self, in_instance: Container[int], can_pickle: Callable[[Any], bool]) -> None:
-        """Bring `kept` up to date. A value that the instance has too must stay one object, so it is kept as well."""
+    def note_references(self) -> None:
+        """Call this after an audit, when that holds no values any more."""
+        self._references = self._count_references()
+
+    def _count_references(self) -> list[list[int]]:
+        return [list(map(sys.getrefcount, parts)) for parts in self._parts.values()]
+
+    def audit(self, can_pickle: Callable[[Any], bool]) -> None:
+        """Set `kept` to the variables that have changed."""
         with self._code.lock:
             self._code.add_new_names()
             self.watch_new()
@@ -89,26 +91,42 @@ class Variables:
             _unsaved.refuse(
                 self._code, f"{self._code.reloaded} was reloaded. Change an actor's code with raygo.upgrade"
             )
-        kept, unchanged = [], []
-        early = {id(w.variable.read()) for w in self._all() if not w.variable.is_late}
+        self.kept, unchanged = [], []
         for watched in self._all():
-            variable, value = watched.variable, watched.variable.read()
-            if not self._differs(watched, value) and id(value) not in in_instance:
-                unchanged.append(watched)
-            elif variable.is_late and not (id(value) in early and value is watched.value):
-                self._refuse(
-                    variable,
-                    "is state in a module that only a method or an argument imports, which a restore would not do. "
-                    "Import the module at the top of the actor's file, and use it in the actor's class",
-                )
-            elif value is ABSENT:
-                self._refuse(variable, "was deleted. Set it to None instead")
-            elif id(value) not in in_instance and not can_pickle(value):
-                self._refuse(variable, "has changed, and cannot be pickled. Set it again in __setstate__")
+            if self._differs(watched, watched.variable.read()):
+                self._keep(watched, "has changed, and cannot be pickled. Set it again in __setstate__", can_pickle)
             else:
-                kept.append(variable)
-        self.kept = kept
+                unchanged.append(watched)
         self._prepare_look(unchanged)
+
+    def parts(self) -> set[int]:
+        """Return the id() of each mutable part of the values that are not kept."""
+        return {id(part) for parts in self._parts.values() for part in parts}
+
+    def keep_sharing(self, saved: set[int], can_pickle: Callable[[Any], bool]) -> bool:
+        """Keep the variables that have one of these `parts` too. Say whether there were any."""
+        sharing = [watched for watched, parts in self._parts.items() if not saved.isdisjoint(map(id, parts))]
+        for watched in sharing:
+            del self._parts[watched]
+            why = "shares a part with the actor's state, and cannot be pickled. Give the actor a copy of that part"
+            self._keep(watched, why, can_pickle)
+        return bool(sharing)
+
+    def _keep(self, watched: _Watched, if_unpicklable: str, can_pickle: Callable[[Any], bool]) -> None:
+        variable, value = watched.variable, watched.variable.read()
+        early = (each.variable.read() for each in self._all() if not each.variable.is_late)
+        if variable.is_late and not (value is watched.value and any(value is each for each in early)):
+            self._refuse(
+                variable,
+                "is state in a module that only a method or an argument imports, which a restore would not do. "
+                "Import the module at the top of the actor's file, and use it in the actor's class",
+            )
+        elif value is ABSENT:
+            self._refuse(variable, "was deleted. Set it to None instead")
+        elif not can_pickle(value):
+            self._refuse(variable, if_unpicklable)
+        else:
+            self.kept.append(variable)
 
     def _refuse(self, variable: Variable, why: str) -> None:
         _unsaved.refuse(self._code, f"the {variable.kind} {shown(variable.label)} {why}")
@@ -130,7 +148,8 @@ class Variables:
     def _prepare_look(self, unchanged: list[_Watched]) -> None:
         self._readers = [watched.variable.read for watched in unchanged]
         self._values = [watched.value for watched in unchanged]
-        self._looked_into = [watched for watched in unchanged if _may_change(watched.value)]
+        mutable = (watched for watched in unchanged if _may_change(watched.value))
+        self._parts = {watched: _mutable_parts(watched.value, self._code) for watched in mutable}
         self._is_prepared = True
 
 
@@ -165,7 +184,16 @@ def _is_small_constant(value: Any) -> bool:
     return _is_constant(value) and sys.getsizeof(value) <= _SMALL_BYTES
 
 
-def _changing_parts(fields: _unsaved.Fields) -> set[int]:
-    ndarray = getattr(sys.modules.get("numpy"), "ndarray", None)
-    values = (field.value for field in fields.values() if type(field.value) in (*_CONTAINERS, ndarray))
-    return {id(_memory.owner_of(value)) for value in values}
+def _mutable_parts(value: Any, code: Code) -> list[Any]:
+    objects = _fingerprint.objects_in(value, code)
+    samples = {type(each): each for each in objects}
+    kinds = {kind for kind, each in samples.items() if _has_state(each)}
+    return [each for each in objects if type(each) in kinds]
+
+
+def _has_state(value: Any) -> bool:
+    """Say whether an object itself can change, unlike a tuple, a time zone or a tensor's dtype."""
+    if type(value) is tuple or not _may_change(value) or is_value(value):
+        return False
+    kind = type(value)
+    return kind.__hash__ is None or any(name in vars(base) for base in kind.__mro__ for name in _SIGNS_OF_STATE)
