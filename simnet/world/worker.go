@@ -126,7 +126,7 @@ func (p *Peer) stopWorker(e *msg.StopWorker) {
 	}
 	k.leaving = true
 	switch {
-	case k.alive && e.Over != "": // its task cleans up, and nobody hears of it
+	case k.alive && e.Over != "" && len(k.queue) > 0: // its task cleans up, and nobody hears of it
 		k.hush()
 		p.at(p.w.between(0, 1500*time.Millisecond), func() { k.end("its job is over") })
 	case k.alive && (e.Kill || len(k.queue) == 0), k.over:
