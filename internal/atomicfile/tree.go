@@ -14,6 +14,9 @@ import (
 // maxSyncs is how many files are synced at once, which lets a file system join their commits.
 const maxSyncs = 64
 
+// manyFiles is the number of files from which one sync of their whole file system takes the place of one for each.
+const manyFiles = 1000
+
 // Sync makes existing files or directories survive a loss of power.
 func Sync(paths ...string) error {
 	for _, name := range paths {
@@ -33,8 +36,12 @@ func Sync(paths ...string) error {
 func SyncTree(root *os.Root, files iter.Seq[string]) error {
 	var syncing errgroup.Group
 	syncing.SetLimit(maxSyncs)
-	dirs := map[string]bool{}
+	dirs, count := map[string]bool{}, 0
 	for file := range files {
+		count++
+		if count == manyFiles && canSyncFileSystem {
+			return errors.Join(syncFileSystem(root), syncing.Wait())
+		}
 		syncing.Go(func() error { return syncIn(root, file) })
 		for dir := path.Dir(file); !dirs[dir]; dir = path.Dir(dir) {
 			dirs[dir] = true

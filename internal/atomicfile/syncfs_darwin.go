@@ -1,0 +1,10 @@
+package atomicfile
+
+import (
+	"errors"
+	"os"
+)
+
+const canSyncFileSystem = false
+
+func syncFileSystem(*os.Root) error { return errors.ErrUnsupported }
