@@ -93,8 +93,23 @@ func ProcessRSS(pid int) (int64, error) {
 
 // OwnMemory returns the private memory of each process together with its descendants, in bytes.
 // Mapped files and shared memory, which holds the objects, are not counted. A page that forks share is divided
-// among them.
-func OwnMemory(pids []int) map[int]int64 { return sumOverTrees(pids, meter.Proportional) }
+// among them, unless the processes have more than maxWalked resident.
+func OwnMemory(pids []int) map[int]int64 {
+	var resident int64
+	own := sumOverTrees(pids, func(pid int) (int64, error) {
+		m, err := meter.MemoryOf(pid)
+		resident += m.Resident
+		return m.Private, err
+	})
+	if resident > maxWalked {
+		return own
+	}
+	return sumOverTrees(pids, meter.Proportional)
+}
+
+// maxWalked bounds the bytes whose page tables one measurement has the kernel walk. That takes up to 50 ms for each
+// GiB, and the memory guard waits for it before a kill.
+const maxWalked = 4 << 30
 
 // CPUTimes returns the CPU time of each process together with its descendants.
 func CPUTimes(pids []int) map[int]time.Duration { return sumOverTrees(pids, meter.CPUTimeWithChildren) }
