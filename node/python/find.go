@@ -62,7 +62,8 @@ func Look(path string) (Interpreter, error) {
 	if name == "python" || name == "python3" {
 		name = "python3.*"
 	}
-	for _, lib := range glob(prefix(real), "lib*", name) {
+	// A free-threaded Python also has the usual name, but only a library that ends in t.
+	for _, lib := range append(glob(prefix(real), "lib*", name), glob(prefix(real), "lib*", name+"t")...) {
 		if m := versioned.FindStringSubmatch(filepath.Base(lib)); m != nil {
 			in.Version = m[1]
 			return in, nil

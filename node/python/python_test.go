@@ -73,6 +73,14 @@ func TestFindTakesTheFirstOfEachVersion(t *testing.T) {
 	}
 }
 
+func TestAFreeThreadedPythonIsKnownByItsUsualName(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "lib/python3.14t/os.py"))
+	if in, err := Look(write(t, filepath.Join(dir, "bin/python3.14"))); err != nil || in.Version != "3.14t" {
+		t.Errorf("it is %q, %v", in.Version, err)
+	}
+}
+
 func TestPeersRunWhatTheyHaveAllOf(t *testing.T) {
 	peer := Platform("linux/amd64", []string{"3.10", "3.13t"})
 	for lacks, p := range map[string]*ipc.Python{
