@@ -53,6 +53,11 @@ func (n *Node) open() (err error) {
 	if n.machine.GPUWarning != "" {
 		n.log.Warn("check which GPUs this peer offers", "why", n.machine.GPUWarning)
 	}
+	if len(n.machine.GPUIDs) > 0 && n.cfg.Simulation == nil {
+		if err := machine.PrepareCUDA(n.ctx); err != nil {
+			n.log.Warn("isolated tasks cannot start CUDA", "err", err)
+		}
+	}
 	for _, g := range n.machine.GPUsLeftOut {
 		n.log.Info("this peer leaves out a GPU", "gpu", g.Device, "why", g.Why)
 	}

@@ -71,11 +71,9 @@ func gpus(m Machine) Finding {
 		return Finding{"GPUs", true, "none", "if the machine has GPUs: load their driver, or give --num-gpus"}
 	}
 	f := Finding{"GPUs", true, fmt.Sprintf("%d (%s)", len(m.GPUIDs), strings.Join(m.GPUIDs, ", ")), ""}
-	_, driverErr := os.Stat(filepath.Join(nvidiaDir, "gpus"))
-	if _, err := os.Stat("/dev/nvidia-uvm"); err != nil && driverErr == nil {
-		// CUDA makes the file with a setuid program, which an isolated task cannot run.
+	if lacksUVM() {
 		f.OK, f.Value = false, f.Value+", but no /dev/nvidia-uvm"
-		f.Advice = "run nvidia-modprobe -u -c 0 once after each boot"
+		f.Advice = "a peer runs nvidia-modprobe -u -c 0 when it starts; if that fails, run it as root"
 	}
 	return f
 }

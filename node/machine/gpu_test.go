@@ -77,10 +77,12 @@ func TestSMIWinsOverTheDriversFiles(t *testing.T) {
 		want    []string
 		model   string
 	}{
-		"one of two": {"GPU 0: Tesla V100-SXM2-16GB (UUID: GPU-bb)", 0, []string{"GPU-bb"}, "V100"},
-		"none":       {"No devices found.", 6, nil, ""},
-		"broken":     {"Failed to initialize NVML: Unknown Error", 255, nil, ""},
-		"one broken": {"GPU 0: Tesla T4 (UUID: GPU-aa)\nGPU 1: Unknown Error", 255, []string{"GPU-aa"}, "T4"},
+		"one of two":  {"GPU 0: Tesla V100-SXM2-16GB (UUID: GPU-bb)", 0, []string{"GPU-bb"}, "V100"},
+		"none":        {"No devices found.", 6, nil, ""},
+		"broken":      {"Failed to initialize NVML: Unknown Error", 255, nil, ""},
+		"one broken":  {"GPU 0: Tesla T4 (UUID: GPU-aa)\nGPU 1: Unknown Error", 255, []string{"GPU-aa"}, "T4"},
+		"Jetson":      {"GPU 0: Orin (nvgpu) (UUID: 11-aa)", 0, []string{"0"}, "Orin-(nvgpu)"},
+		"broken form": {"GPU 0: a form of the future", 0, nil, ""},
 		"MIG": {`GPU 0: NVIDIA A100-SXM4-40GB (UUID: GPU-aa)
   MIG 3g.20gb     Device  0: (UUID: MIG-c6-d4)
   MIG 3g.20gb     Device  1: (UUID: MIG-GPU-aa/2/0)

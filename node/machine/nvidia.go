@@ -24,7 +24,10 @@ func (m *Machine) nvidiaGPUs(ctx context.Context, o *Options) []gpu {
 	switch {
 	case o.SMI == "", errors.Is(err, exec.ErrNotFound):
 		return m.accessibleGPUs(r)
-	case err == nil, strings.HasPrefix(listing, "No devices"): // as in a Slurm job that was given no GPU
+	case strings.HasPrefix(listing, "No devices"): // as in a Slurm job that was given no GPU
+	case err == nil && len(found) == 0 && strings.TrimSpace(listing) != "":
+		m.GPUWarning = fmt.Sprintf("nvidia-smi -L lists no GPU in a known form (%.200q): give --num-gpus", listing)
+	case err == nil:
 	case len(found) > 0:
 		m.GPUWarning = fmt.Sprintf("nvidia-smi -L failed (%v), so only the %d GPUs it listed count", err, len(found))
 	case errors.As(err, &refusal): // CUDA would fail in the same way
@@ -62,6 +65,38 @@ func (m *Machine) accessibleGPUs(r root) (found []gpu) {
 	return found
 }
 
+// findSMI names nvidia-smi. WSL 2 has it in a directory that the PATH of ssh and of services lacks.
+func findSMI() string {
+	const usual, inWSL = "nvidia-smi", "/usr/lib/wsl/lib/nvidia-smi"
+	for _, program := range []string{usual, inWSL} {
+		if _, err := exec.LookPath(program); err == nil {
+			return program
+		}
+	}
+	return usual
+}
+
+// lacksUVM reports whether NVIDIA's driver is loaded without the device that CUDA needs, as after a reboot.
+func lacksUVM() bool {
+	_, driverErr := os.Stat(filepath.Join(nvidiaDir, "gpus"))
+	_, deviceErr := os.Stat("/dev/nvidia-uvm")
+	return driverErr == nil && deviceErr != nil
+}
+
+// PrepareCUDA makes /dev/nvidia-uvm if it is missing. CUDA would do so by the same setuid program, which an isolated
+// task cannot run.
+func PrepareCUDA(ctx context.Context) error {
+	const timeout = 10 * time.Second
+	if !lacksUVM() {
+		return nil
+	}
+	_, err := askTool(ctx, timeout, "nvidia-modprobe", "-u", "-c", "0")
+	if lacksUVM() {
+		return errors.Join(errors.New("/dev/nvidia-uvm is missing: run nvidia-modprobe -u -c 0 as root"), err)
+	}
+	return nil
+}
+
 // askTool returns what a program prints, also if it fails or is killed for taking too long.
 func askTool(ctx context.Context, timeout time.Duration, program string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %s", timeout))
@@ -74,7 +109,7 @@ func askTool(ctx context.Context, timeout time.Duration, program string, args ..
 
 // The lines of nvidia-smi -L. MIG instances follow their GPU.
 var (
-	smiGPU = regexp.MustCompile(`^GPU \d+: (.*) \(UUID: (GPU-[0-9a-fA-F-]+)\)`)
+	smiGPU = regexp.MustCompile(`^GPU \d+: (.*) \(UUID: ((?:GPU-)?[0-9a-fA-F-]+)\)`)
 	smiMIG = regexp.MustCompile(`^\s+MIG (\S+).*\(UUID: (MIG-[^)\s]+)\)`)
 )
 
@@ -87,6 +122,9 @@ func parseSMI(listing string) []gpu {
 		if m := smiGPU.FindStringSubmatch(line); m != nil {
 			number := card.number + 1
 			card = gpu{id: m[2], alias: strconv.Itoa(number), model: nvidiaModel(m[1]), number: number, card: m[2]}
+			if !uuidPattern.MatchString(card.id) { // as on a Jetson; the number names the GPU then
+				card.id, card.card = card.alias, ""
+			}
 			all = append(all, card)
 		}
 		m := smiMIG.FindStringSubmatch(line)
