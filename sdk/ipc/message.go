@@ -135,7 +135,8 @@ func (c *cursor) args(a *Args) {
 		a.List = append(a.List, arg)
 	}
 	a.Nested = c.objects()
-	if c.err == nil && refs+len(a.Nested) > raygo.MaxArgs {
+	// Beside the refs of its user, a call may have its function, its actor and each stored argument as a ref.
+	if c.err == nil && refs+len(a.Nested) > raygo.MaxArgs+len(a.List)+1 {
 		c.err = fmt.Errorf("%w: %d refs in the arguments, the limit is %d", ErrFrame, refs+len(a.Nested), raygo.MaxArgs)
 	}
 	if c.err == nil {
