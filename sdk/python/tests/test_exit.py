@@ -3,6 +3,7 @@
 import atexit
 import gzip
 import multiprocessing
+import os
 import sys
 import threading
 import time
@@ -55,14 +56,20 @@ def _written(folder):
 @pytest.mark.parametrize(("options", "seconds"), [({"max_calls": 1}, 2), ({"num_gpus": 1}, 2), ({}, 0.1)])
 def test_a_worker_finishes_its_writes_although_the_job_ends(tmp_path, options, seconds):
     raygo.init("local", num_cpus=1, num_gpus=1)
-    raygo.get(raygo.remote(_writer()).options(**options).remote(tmp_path, seconds))
+    raygo.get(raygo.remote(num_cpus=1, **options)(_writer()).remote(tmp_path, seconds))
     raygo.shutdown()
     assert _written(tmp_path) == WRITERS
 
 
+def test_only_a_gpu_in_the_decorator_gives_each_call_a_new_worker():
+    raygo.init("local", num_cpus=1, num_gpus=1)
+    for function, workers in (raygo.remote(os.getpid), 1), (raygo.remote(num_gpus=1)(os.getpid), 3):
+        assert len({raygo.get(function.options(num_gpus=1).remote()) for _ in range(3)}) == workers
+
+
 def test_a_gpu_goes_to_the_next_task_when_its_worker_has_ended(tmp_path):
     raygo.init("local", num_cpus=2, num_gpus=1)
-    raygo.get(raygo.remote(_writer()).options(num_gpus=1).remote(tmp_path, 1))
+    raygo.get(raygo.remote(num_gpus=1)(_writer()).remote(tmp_path, 1))
     raygo.get(raygo.remote(lambda: None).options(num_gpus=1).remote())
     assert _written(tmp_path) == WRITERS
 

@@ -103,7 +103,10 @@ class RemoteFunction(Generic[Handle]):
         key = [(name, type(value), value) for name, value in options.items()]
         last = self._variant
         if last is None or last[0] != key:
-            last = key, RemoteFunction(self._source, {**self._options, **options})
+            merged = {**self._options, **options}
+            if "num_gpus" in options and merged.get("max_calls") is None:  # as in Ray, only the decorator sets it
+                merged["max_calls"] = 1 if self._options.get("num_gpus") else 0
+            last = key, RemoteFunction(self._source, merged)
             if _values.SCALARS.issuperset(map(type, options.values())):
                 self._variant = last
         return last[1]
@@ -227,7 +230,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
             ObjectRefGenerator. With "dynamic" it gives one ref, whose value lists the items' refs.
         max_retries: Retries after the task's worker or peer dies; 3 by default, -1 for no limit.
         retry_exceptions: True, or a list of classes, to retry after such exceptions too.
-        max_calls: Calls after which a worker is replaced. The default is 1 with GPUs, else 0 for never.
+        max_calls: Calls after which a worker is replaced. It is 1 with GPUs in the decorator, else 0 for never.
         max_concurrent_calls: The most calls of the function that run at once in the job; 0 for no limit.
         timeout: Seconds that one attempt may run. Then it is stopped as by `cancel`, and `get` raises
             TaskTimeoutError.

@@ -152,7 +152,10 @@ def _section(
             parts += (SIZED.pack(ARG_INLINE, form, size), *data)
             nested += refs
     if len(needed) + len(nested) > _wire.MAX_REFS:
-        raise ValueError(f"a call has {len(needed) + len(nested)} refs in its arguments; the limit is {_wire.MAX_REFS}")
+        # A single ref may be raygo's own: the function, or an argument that was stored.
+        count = len(nested) + sum(len(arg) for arg in args if isinstance(arg, list))
+        if count > _wire.MAX_REFS:
+            raise ValueError(f"a call has {count} refs in its arguments; the limit is {_wire.MAX_REFS}")
     parts += last, _wire.id_list(([first] if first else []) + ids_in(session, nested))
     return b"".join(parts), needed + nested
 
