@@ -33,7 +33,7 @@ const (
 	Tmp = "tmp"
 	// Work is the working directory of processes that cannot have their driver's, and have no working_dir.
 	Work = "run/work"
-	// Home is the HOME of workers that run as a user of their own.
+	// Home is the HOME of workers that cannot use that of the peer's user.
 	Home = "home"
 	// Session is where Ray's libraries keep logs and the folders of trials.
 	Session = "ray_session"

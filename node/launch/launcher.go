@@ -179,10 +179,11 @@ func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process
 	if box.socket != "" {
 		s = s.withVariable(ipc.JobSocketVariable, box.socket)
 	}
-	if box.user != cell.Same { // this user cannot access the driver's home
+	if box.hasHome {
 		strange := *s
-		strange.Env = map[string]string{
-			"HOME": filepath.Join(box.dir, jobdir.Home), "USER": "raygo", "LOGNAME": "raygo",
+		strange.Env = map[string]string{"HOME": filepath.Join(box.dir, jobdir.Home)}
+		if box.user != cell.Same {
+			strange.Env["USER"], strange.Env["LOGNAME"] = "raygo", "raygo"
 		}
 		maps.Copy(strange.Env, s.Env)
 		s = &strange

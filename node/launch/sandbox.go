@@ -32,6 +32,8 @@ type sandbox struct {
 	// plan is what the sandbox's cell was opened with. A script's cell gets the same.
 	plan cell.Plan
 	cell *cell.Cell
+	// hasHome says that the workers cannot use the home of the peer's user, so $HOME is in the job's directory.
+	hasHome bool
 	// socket is the path of the sandbox's socket. If it is empty, socketErr may say why. Workers run all the same.
 	socket    string
 	socketErr error
@@ -59,6 +61,7 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*sandbox, error) {
 		if box.tier == TierUser {
 			box.user = l.userFor(s.Job)
 		}
+		box.hasHome = box.tier == TierUser || box.tier != TierProcessGroup && !s.Own
 		l.sandboxes[s.Job] = box
 		l.watchers.Add(1)
 	}

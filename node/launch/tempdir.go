@@ -147,7 +147,10 @@ func (box *sandbox) makeParts() error {
 	defer root.Close()
 	parts := []string{jobdir.Tmp, jobdir.Work}
 	if box.user != cell.Same { // this user cannot make any
-		parts = append(parts, filepath.Dir(jobdir.Work), jobdir.Home, jobdir.Session)
+		parts = append(parts, filepath.Dir(jobdir.Work), jobdir.Session)
+	}
+	if box.hasHome {
+		parts = append(parts, jobdir.Home)
 	}
 	for _, part := range parts {
 		if err := errors.Join(root.MkdirAll(part, 0o700), root.Lchown(part, box.user, box.user)); err != nil {

@@ -66,11 +66,15 @@ func (s *setup) callers() ipc.CallersPython {
 	return *s.Caller
 }
 
-// Needs are the directories that the job's workers must be able to read.
+// Needs are the paths that the job's workers must be able to read.
 func (j *Job) Needs() ([]string, error) {
 	in, _ := j.usual(j.Program.Version) // if there is none, choose has other ways, and says so when they fail
 	shelf, err := j.Cache.shelf(j.Identity)
-	return append([]string{shelf}, in.Dirs...), err
+	needs := append([]string{shelf}, in.Dirs...)
+	if j.UV != "" { // Its installer puts it into the home directory, which other members' jobs do not see.
+		needs = append(needs, j.UV)
+	}
+	return needs, err
 }
 
 // choose returns the first of these that workers can use: the caller's own interpreter, the driver's, the peer's of
