@@ -32,8 +32,9 @@ func TestDownSavesTheFilesOfAJobThatStillRuns(t *testing.T) {
 	raygo("up", "--min=1", "--listen=127.0.0.1:0", "--peer-flag=--listen=127.0.0.1:0", "--peer-flag=--num-cpus=1",
 		"--peer-flag=--http=off", `--add=mkdir disk; TMPDIR=$PWD/disk setsid sh "$RAYGO_SCRIPT" & echo $! >pid`,
 		"--remove=kill -KILL -$(cat pid); rm -rf disk")
+	t.Setenv("MODEL_TOKEN", "weights") // A secret reaches only the machines of its user, which these must be.
 	job := raygo("submit", "--working-dir", t.TempDir(), "--", "sh", "-c",
-		"trap 'echo saved >last; exit' TERM INT; echo weights >model; echo began; sleep 600 & wait")
+		"trap 'echo saved >last; exit' TERM INT; echo $MODEL_TOKEN >model; echo began; sleep 600 & wait")
 	peertest.Eventually(t, "the job has begun", func() bool { return strings.Contains(raygo("logs", job), "began") })
 	raygo("down")
 	raygo("fetch", job)

@@ -45,6 +45,16 @@ func (c Caller) MayUse(identity string) bool {
 // IsClusters reports whether the caller shares the names of actors with the key's holders.
 func (c Caller) IsClusters() bool { return c.HasKey || c.Shares }
 
+// SharesSecretsWith reports whether the machines of two callers get the secret variables of each other's jobs. Unlike
+// for the names of actors, a token without a user is not enough: it does not say whose machine has joined.
+func (c Caller) SharesSecretsWith(other Caller) bool {
+	isDeclared := func(c Caller) bool { return c.HasKey || strings.HasPrefix(c.Identity, UserPrefix) }
+	if isDeclared(c) && isDeclared(other) && c.User() == other.User() {
+		return true
+	}
+	return c.Identity != "" && other.Identity != "" && UserOf(c.Identity) == UserOf(other.Identity)
+}
+
 // FormerUser is what User was under 0.2.0 if that differs, and is empty otherwise.
 func (c Caller) FormerUser() string {
 	if c.Shares {

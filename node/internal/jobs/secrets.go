@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/node/member"
 )
 
 // The secrets among a driver's environment variables are not in JobInfo.Env, which every executor and follower gets.
@@ -27,9 +28,9 @@ func (j *Job) setSecrets(secrets []string) {
 	j.table.JobLogs.NoteSecrets(j.ID, secrets)
 }
 
-// SecretsFor returns the secrets of a job that a peer of a user may have. A peer has only the secrets of its own user.
-func (t *Table) SecretsFor(user string, id raygo.JobID) ([]string, error) {
-	if user != t.Self.Caller().User() {
+// SecretsFor returns the secrets of a job that another member may have. A peer has only those of its own user.
+func (t *Table) SecretsFor(asker member.Caller, id raygo.JobID) ([]string, error) {
+	if !t.Self.Caller().SharesSecretsWith(asker) {
 		return nil, nil
 	}
 	if j := t.Find(id); j != nil && j.secrets.Load() != nil {

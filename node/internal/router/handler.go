@@ -147,7 +147,7 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		}
 		a, err := h.Jobs.AnswerProgram(ctx, &ask)
 		if err == nil && ask.Archive == "" {
-			a.Secrets, err = h.Jobs.SecretsFor(h.Mesh.CallerAt(peer).User(), ask.Job)
+			a.Secrets, err = h.Jobs.SecretsFor(h.Mesh.CallerAt(peer), ask.Job)
 		}
 		return wire.Encoded(a), err
 	case wire.OpShow:

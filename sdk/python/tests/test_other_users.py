@@ -58,6 +58,20 @@ def test_secrets_reach_only_the_machines_of_their_user(cluster):
     until(lambda: not files_with(b"made-up", mine.home) + files_with(b"made-up", first.home))
 
 
+def test_a_token_without_a_user_neither_gets_nor_gives_secrets(cluster):
+    first = cluster.add(f"--cluster-key={cluster.dir}/key", "--resources=first=1")
+    plain = join(cluster, "plain")
+    join(cluster, "fleet", "--user=cluster")
+    write(cluster.shared, {"main.py": LOOK})
+
+    def have_secrets(driver):
+        done = run(sys.executable, cluster.shared / "main.py", "first", "plain", "fleet", env=driver.env | SHELL)
+        return [at for at, names in json.loads(done.stdout)[1].items() if "SHOP_TOKEN" in names]
+
+    assert have_secrets(first) == ["first", "fleet"]
+    assert have_secrets(plain) == ["plain"]
+
+
 def test_a_job_has_its_secrets_after_a_restart_of_its_peer(cluster):
     peer = cluster.add(f"--cluster-key={cluster.dir}/key")
     write(cluster.shared, {"main.py": LOOK})
@@ -79,3 +93,19 @@ def test_only_an_own_job_sees_the_home_of_a_peer(cluster, monkeypatch):
         print(raygo.get(look.remote()))
     """
     assert [peer.drive(cluster.shared, script).stdout for peer in (first, bobs)] == ["True\n", "False\n"]
+
+
+def test_another_members_job_has_a_home_of_its_own_and_the_uv_of_the_peer(cluster, monkeypatch):
+    home = write(cluster.dir / "home", {".local/bin/uv": "#!/bin/sh\necho the-peers-uv", ".local/bin/other": ""})
+    (home / ".local/bin/uv").chmod(0o755)
+    with monkeypatch.context() as patch:
+        patch.setenv("HOME", str(home))
+        patch.setenv("PATH", f"{home}/.local/bin:{os.environ['PATH']}")
+        cluster.add(f"--cluster-key={cluster.dir}/key", "--resources=first=1")
+    script = f"""
+        import subprocess
+        shell = raygo.remote(resources={{"first": 1}})(lambda command: subprocess.getoutput(command))
+        print(raygo.get(shell.remote("mkdir ~/.cache && ls {home}/.local/bin && {home}/.local/bin/uv")))
+    """
+    assert join(cluster, "bobs", "--user=bob").drive(cluster.shared, script).stdout == "uv\nthe-peers-uv\n"
+    assert not (home / ".cache").exists()

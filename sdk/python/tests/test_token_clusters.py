@@ -75,6 +75,19 @@ def test_a_token_forms_a_cluster_and_admits_clients(site):
     assert "short enough to guess" in site.run("stranger", *join, ok=False, RAY_AUTH_TOKEN="secret")
 
 
+def test_a_worker_that_joins_by_the_heads_file_is_a_machine_of_the_same_user(site):
+    site.head()
+    (file,) = site.folder.glob("head/*/keys/token")
+    flags = f"--address={site.address}", '--resources={"worker": 1}'
+    site.start("worker", *flags, RAY_AUTH_TOKEN="", RAY_AUTH_MODE="", RAYGO_JOIN_FILE=str(file)).stdout.readline()
+    program = """if True:
+        import os, raygo
+        raygo.init("auto")
+        print(raygo.get(raygo.remote(resources={"worker": 1})(lambda: os.getenv("SHOP_TOKEN")).remote()))
+    """
+    assert site.python("head", program, SHOP_TOKEN="made-up") == "made-up\n"
+
+
 @pytest.mark.long
 def test_a_client_without_the_token_stays_out(site):
     assert "nothing listens" in site.run("laptop", *RAY, "health-check", f"--address={site.address}", ok=False)

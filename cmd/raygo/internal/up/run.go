@@ -159,7 +159,7 @@ func (l *loop) step(ctx context.Context) error {
 // add has the provider start a machine that is in the saved state already. If that fails, it is removed again.
 func (l *loop) add(ctx context.Context, m *scaler.Machine) {
 	l.note("adding %s", m.Machine)
-	token, err := l.key.NewToken("", member.RolePeer, tokenTTL, time.Now(), l.joinAddrs)
+	token, err := l.key.NewToken(member.ClusterUser, member.RolePeer, tokenTTL, time.Now(), l.joinAddrs)
 	script := l.script(m.Name, m.Kept, token.String())
 	l.call(ctx, func(limited context.Context) func() {
 		if err == nil {

@@ -136,7 +136,7 @@ func (s *Step) Lead(ctx context.Context, notes io.Writer, run func(address strin
 // gather writes a token to the shared file, waits until all nodes have joined, and deletes the
 // file.
 func (s *Step) gather(ctx context.Context, key *member.Authority, p *ownPeer) error {
-	token, err := key.NewToken("", member.RolePeer, 0, time.Now(), p.ready.Addrs)
+	token, err := key.NewToken(member.ClusterUser, member.RolePeer, 0, time.Now(), p.ready.Addrs)
 	if err != nil {
 		return err
 	}

@@ -225,7 +225,7 @@ class _Peer:
         if key or secret:  # a client that has one of these has no record to tell it the head's port
             settings += self._for_clients()
         node = self._run("0.0.0.0", self.flags.port, settings)
-        token = _peer.command(f"--address={node.address}", "cluster", "token")
+        token = _peer.command(f"--address={node.address}", "cluster", "token", "--mine")
         _credentials.token_flag(self.keys, token)
         return node._replace(token=token)
 
