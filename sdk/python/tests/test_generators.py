@@ -1,4 +1,6 @@
 import asyncio
+import collections
+import enum
 import io
 import itertools
 import os
@@ -101,6 +103,15 @@ def test_a_retry_with_equal_items_goes_on():
         return [ordered, [raygo.put(1)], set("abcdefgh"), np.arange(1 << 16)]
 
     assert _rerun(lambda: items(a=1, b=2), lambda: items(b=2, a=1)) == 4
+
+
+def test_a_retry_compares_items_whose_class_each_attempt_makes():
+    def rows(number):  # as DataFrame.itertuples does
+        return lambda: [collections.namedtuple("Row", "number")(number), enum.Enum("Kind", "plain").plain]
+
+    assert _rerun(rows(1), rows(1)) == 2
+    with pytest.raises(raygo.exceptions.RayError, match="allow_changed_items=True"):
+        _rerun(rows(1), rows(2))
 
 
 def test_a_retry_compares_tensors_by_their_values():

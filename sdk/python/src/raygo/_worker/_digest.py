@@ -22,6 +22,8 @@ _MULTIPLIER = 0x9E3779B97F4A7C15
 _ADLER_MODULUS = 65521
 # Of a longer array or `bytes` only the two ends count, since reading all would take about as long as sending it.
 _END = 8 << 10
+# A pickle that names these modules differs in each process: it has a storage's address, or a class's random ID.
+_UNSTABLE = (b"torch.storage", b"cloudpickle.cloudpickle")
 
 
 def extend(digest: int, item: object, encoded: Encoded) -> int:
@@ -31,8 +33,8 @@ def extend(digest: int, item: object, encoded: Encoded) -> int:
         own = len(refs)
     elif type(item) in SCALARS:
         own = _of_ends(parts[0])
-    elif "torch" in sys.modules and any(type(part) is bytes and b"torch.storage" in part for part in parts):
-        own = _of_tensors(item)
+    elif any(name in part for part in parts if type(part) is bytes for name in _UNSTABLE):
+        own = _of_stable_pickle(item)
     else:
         own = _of_pickle(parts)
     return (digest + own + 1) * _MULTIPLIER & _MASK
@@ -58,25 +60,25 @@ def _of_pickle(parts: Iterable[bytes | memoryview]) -> int:
     return of_buffers + of_bytes % _ADLER_MODULUS
 
 
-class _TensorPickler(pickle.Pickler):
-    """Pickles a tensor's storage as its digest. torch's own pickle has the address of the storage."""
+class _StablePickler(pickle.Pickler):
+    """Pickles a class or a function as its name, and a tensor's storage as its digest. The result cannot be loaded."""
 
-    def persistent_id(self, value: Any) -> Any:
-        torch = sys.modules["torch"]
-        if isinstance(value, (type, FunctionType)):  # those of a script cannot be pickled by name
-            return value.__qualname__
-        if not torch.is_storage(value):
-            return None
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, (type, FunctionType)) and value is not str:
+            return str, (value.__qualname__,)
+        torch = sys.modules.get("torch")
+        if not torch or not torch.is_storage(value):
+            return NotImplemented
         storage = getattr(value, "_untyped_storage", value)
         data = torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage)
-        return crc32(bytes(data[:_END].tolist() + data[_END:][-_END:].tolist()), len(data))
+        return str, (crc32(bytes(data[:_END].tolist() + data[_END:][-_END:].tolist()), len(data)),)
 
 
-def _of_tensors(item: object) -> int:
+def _of_stable_pickle(item: object) -> int:
     file = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []
     try:
-        _TensorPickler(file, 5, buffer_callback=buffers.append).dump(item)
+        _StablePickler(file, 5, buffer_callback=buffers.append).dump(item)
     except Exception:  # only raygo's own pickler can send it, so it is not compared
         return 0
     return _of_pickle([file.getvalue(), *(buffer.raw() for buffer in buffers)])
