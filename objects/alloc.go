@@ -49,9 +49,8 @@ func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 	return s.table.addWriting(j, id, size, ext, cold).extent(), true
 }
 
-// Alloc makes room for an object, evicting others where needed. It waits for at
-// most PutWait, behind the Allocs of its job that came before it. If nothing can be evicted, the room
-// is in the job's overflow.
+// Alloc makes room for an object, evicting others where needed. It waits behind the Allocs of its job that
+// came before it, until none has got room for PutWait. If nothing can be evicted, the room is in the job's overflow.
 func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Extent, error) {
 	e, err := s.alloc(ctx, id, size)
 	if err != nil {
@@ -100,8 +99,8 @@ func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*ent
 	return e, err
 }
 
-// allocMemory queues a request for room and waits for it, until ctx ends or PutWait has passed. With
-// mayOverflow it can fail with errOverflow.
+// allocMemory queues a request for room and waits for it, until ctx ends or the queue has stood still for PutWait.
+// With mayOverflow it can fail with errOverflow.
 func (s *Store) allocMemory(ctx context.Context, id raygo.ObjectID, size uint64, mayOverflow bool) (*entry, error) {
 	w, err := s.enqueueAlloc(id, size, mayOverflow)
 	if err != nil {
@@ -124,9 +123,19 @@ func (s *Store) allocMemory(ctx context.Context, id raygo.ObjectID, size uint64,
 		case <-ctx.Done():
 			s.giveUpAlloc(w, func() error { return ctx.Err() })
 		case <-timer.C:
-			s.giveUpAlloc(w, func() error { return s.whyNoRoom(w.job) })
+			if left := s.cfg.PutWait - s.sinceAdmission(w.job); left > 0 {
+				timer.Reset(left)
+			} else {
+				s.giveUpAlloc(w, func() error { return s.whyNoRoom(w.job) })
+			}
 		}
 	}
+}
+
+func (s *Store) sinceAdmission(j *job) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(j.lastAdmitted)
 }
 
 // overflowAlloc ends the wait with errOverflow, unless the request has been admitted.

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"slices"
+	"time"
 
 	"github.com/raygo/raygo"
 )
@@ -119,7 +120,7 @@ func (al *allocator) pinFits(j *job) bool {
 // now.
 func (al *allocator) admitAlloc(j *job) {
 	w := j.allocs[0]
-	j.allocs = slices.Delete(j.allocs, 0, 1)
+	j.allocs, j.lastAdmitted = slices.Delete(j.allocs, 0, 1), time.Now()
 	if old := j.entries[w.id]; old != nil {
 		w.err = existsError(old)
 		close(w.done)

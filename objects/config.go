@@ -33,7 +33,7 @@ type Config struct {
 	// MakeRoom, if set, may free space on the spill disk. It is called before so many bytes are written, and again
 	// with the error if that has failed. No lock is held.
 	MakeRoom func(size uint64, failed error)
-	// PutWait is how long an Alloc may wait for room before ErrStoreFull.
+	// PutWait is how long an Alloc may wait before ErrStoreFull, while its job gets no room.
 	// Default: 30 s.
 	PutWait time.Duration
 	// FuseBytes is the size at which a spill file takes no more objects, so that many small objects

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"github.com/raygo/raygo"
 )
@@ -168,6 +169,8 @@ type job struct {
 	// allocs and pins are the job's calls that wait to be admitted, in order of arrival.
 	allocs []*allocWait
 	pins   []*pinWait
+	// lastAdmitted is when an Alloc last left the front of allocs.
+	lastAdmitted time.Time
 }
 
 // entryList is a list of sealed, unpinned objects in memory, least recently used first.

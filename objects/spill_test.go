@@ -217,3 +217,24 @@ func TestGetWhileSpilling(t *testing.T) {
 	s.Unpin(object(1, 1))
 	checkBooks(t, s)
 }
+
+func TestAnAllocWaitsOnWhileItsQueueMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count uint32 = 4
+		s := runStore(t, Config{Limit: mib, PutWait: time.Minute})
+		openJob(t, s, 1)
+		put(t, s, object(1, 0), content(0, mib))
+		results := make(chan error, count)
+		for i := range count {
+			go func() { results <- s.putBytes(t.Context(), object(1, i+1), content(1, mib)) }()
+			synctest.Wait()
+		}
+		for i := range count {
+			time.Sleep(40 * time.Second)
+			s.Delete(object(1, i))
+			if err := <-results; err != nil {
+				t.Errorf("put %d: %v", i+1, err)
+			}
+		}
+	})
+}

@@ -187,10 +187,10 @@ func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, att
 	return c.exec.RunsNow(id)
 }
 
-// AwaitsResults reports whether a task runs at this peer, and its results are still wanted.
-func (c *Core) AwaitsResults(task raygo.TaskID) bool {
-	j := c.liveJob(task.Job())
-	return j != nil && j.run.AwaitsResults(task)
+// IsAheadOfReader reports whether a generator at this peer is making an item that its reader has not reached.
+func (c *Core) IsAheadOfReader(item raygo.ObjectID) bool {
+	j := c.liveJob(item.Job())
+	return j != nil && j.run.IsAheadOfReader(item)
 }
 
 // Callers has one of the calls that a worker's actor runs for each process that made some.

@@ -14,12 +14,6 @@ func (j *Job) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) 
 	return a.class.id, !a.Carry && a.class.opts.Actor == nil && !msg.IsScript(&a.class.opts)
 }
 
-// AwaitsResults reports whether a task runs here, and its results are still wanted.
-func (j *Job) AwaitsResults(task raygo.TaskID) bool {
-	a := j.attempts[task]
-	return a != nil && !a.cancelled && a.class.opts.Actor == nil
-}
-
 // IsRebuildable reports whether the owner has said that a task's medium results need no second copy.
 func (j *Job) IsRebuildable(task raygo.TaskID) bool {
 	a := j.attempts[task]

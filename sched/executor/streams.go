@@ -48,6 +48,13 @@ func (a *attempt) noteItem(item *msg.Outcome) {
 	l.bytes += max(int64(v.Size), int64(len(v.Bytes)))
 }
 
+// IsAheadOfReader reports whether a generator here is making an item that its reader has not reached: that has earlier
+// items to take, or has not asked for the first.
+func (j *Job) IsAheadOfReader(item raygo.ObjectID) bool {
+	a := j.attempts[item.Task()]
+	return a != nil && a.class.opts.Generator && !a.cancelled && a.Taken < max(item.Index(), 1)
+}
+
 // notePause records that a generator has paused at its default limits.
 func (a *attempt) notePause() {
 	x := a.class.x

@@ -2,6 +2,7 @@ package behaviours
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"testing"
 	"time"
@@ -39,23 +40,22 @@ func TestAPausedMethodGoesAheadForTheCallBehindIt(t *testing.T) {
 	}
 }
 
-func TestResultsAndItemsWaitForRoomLongerThanAPut(t *testing.T) {
+func TestAnItemWaitsForRoomUntilItsReaderNeedsIt(t *testing.T) {
 	peertest.NeedsOneStore(t)
-	ctx := peertest.Run(t, node.Config{ObjectStoreMemory: smallStore, SpillDir: "off", PutWait: 50 * time.Millisecond})
+	ctx := peertest.Run(t, node.Config{
+		CPUs: 4, ObjectStoreMemory: smallStore, SpillDir: "off", PutWait: 50 * time.Millisecond,
+	})
 	held := fillUntil(t, ctx, raygo.ErrStoreFull)
-	result, items := bigBlob.Options(raygo.MaxRetries(0)).Remote(ctx, 1<<20), blobs.Remote(ctx, 20, 1<<20)
-	brief, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if _, err := raygo.Get(brief, result); brief.Err() == nil {
-		t.Fatalf("the task has ended although the store is full: %v", err)
+	unread := blobs.Remote(ctx, 20, 1<<20)
+	for range 3 {
+		if _, err := collect(t, blobs.Remote(ctx, 20, 1<<20).Values(ctx)); !errors.Is(err, raygo.ErrStoreFull) {
+			t.Fatalf("a stream whose reader holds all the room: %v", err)
+		}
 	}
 	for _, ref := range held {
 		raygo.Release(ref)
 	}
-	if _, err := raygo.Get(ctx, result); err != nil {
-		t.Fatal(err)
-	}
-	if all, err := collect(t, items.Values(ctx)); err != nil || len(all) != 20 {
+	if all, err := collect(t, unread.Values(ctx)); err != nil || len(all) != 20 {
 		t.Fatalf("%d items, then %v", len(all), err)
 	}
 }

@@ -258,6 +258,10 @@ func fillUntil(t *testing.T, ctx context.Context, want error) []raygo.Ref[[]byte
 	if len(refs) < 4 {
 		t.Fatalf("full after %d MiB of %d", len(refs), smallStore>>20)
 	}
+	_, err := raygo.Get(ctx, bigBlob.Options(raygo.MaxRetries(0)).Remote(ctx, 4<<20))
+	if !errors.Is(err, want) || !strings.Contains(err.Error(), "Release each ref") {
+		t.Fatalf("a result: %v", err)
+	}
 	for i, r := range refs {
 		if ok, err := raygo.Get(ctx, isBlob.RemoteArgs(ctx, r, raygo.Val(i))); err != nil || !ok {
 			t.Fatalf("object %d: %v, %v", i, ok, err)

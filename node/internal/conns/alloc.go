@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// roomRetry is the least time between two requests for the room of one result.
+// roomRetry is the least time between two requests for the room of one item.
 const roomRetry = time.Second
 
 // allocation is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
@@ -73,25 +73,26 @@ func (p *Proc) allocLater(id raygo.ObjectID, r allocation) {
 	})
 }
 
-// awaitRoom allocates. The store gives up after a while, but a task's result or item waits for as long as it is wanted.
+// awaitRoom allocates. The store gives up after a while, because the program may hold all the room and wait for this
+// very value. But a generator's item waits on until its reader has caught up with it.
 func (p *Proc) awaitRoom(ctx context.Context, id raygo.ObjectID, r allocation) (objects.Extent, error) {
 	t := p.table
 	for isFirst := true; ; isFirst = false {
 		next := time.Now().Add(roomRetry)
 		x, err := t.Store.Alloc(ctx, r.draft, r.size)
-		if !p.mayFindRoom(r.size, err) {
+		if !errors.Is(err, objects.ErrStoreFull) && !errors.Is(err, objects.ErrOutOfDisk) {
 			return x, err
 		}
-		isWanted := false
+		err = fmt.Errorf("%w. Release each ref once you have used its value, or give the peer a larger store or more "+
+			"disk to spill to", err)
+		isAhead := false
 		t.Loop.Turn(func() {
-			isWanted = t.Loop.Core().AwaitsResults(id.Task())
-			if isWanted && isFirst {
-				t.Jobs.Warn(id.Job(), fmt.Sprintf("task %s is paused until its result finds room. Release refs, read the "+
-					"streams that are ahead, or give the peer a larger store or more disk to spill to: %v",
-					id.Task(), err), false)
+			isAhead = t.Loop.Core().IsAheadOfReader(id)
+			if isAhead && isFirst {
+				t.Jobs.Warn(id.Job(), fmt.Sprintf("generator %s is paused: %v", id.Task(), err), false)
 			}
 		})
-		if !isWanted {
+		if !isAhead {
 			return x, err
 		}
 		select {
@@ -100,16 +101,6 @@ func (p *Proc) awaitRoom(ctx context.Context, id raygo.ObjectID, r allocation) (
 		case <-time.After(time.Until(next)):
 		}
 	}
-}
-
-// mayFindRoom reports whether a wait can help an allocation that has failed. It cannot if the value exceeds the seven
-// eighths that a job may have of the store, or if readers pin most of it: those may be the very tasks that wait.
-func (p *Proc) mayFindRoom(size uint64, err error) bool {
-	if !errors.Is(err, objects.ErrStoreFull) && !errors.Is(err, objects.ErrOutOfDisk) {
-		return false
-	}
-	u := p.table.Store.Usage()
-	return size < uint64(u.Limit/8*7) && u.Pinned <= u.Limit/2
 }
 
 // allocated tells the process where its room is, or why it got none. The room is given back if the process has gone, or
