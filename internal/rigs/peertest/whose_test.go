@@ -343,6 +343,9 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 	waitFor(t, "the job has a follower", func() bool {
 		return slices.Equal(program().Followers, []string{peers[1].Ready.ID})
 	})
+	if err := peers[0].Drain(t.Context()); err != nil { // The follower of two takes over only by a handover.
+		t.Fatal(err)
+	}
 	peers[0].Stop()
 	thief.pose(peers[1], object)
 	if heard := thief.heard(job); heard != nil {
