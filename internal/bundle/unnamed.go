@@ -11,8 +11,8 @@ import (
 const MayHaveSecrets = "it may have secrets, and Git does not track it"
 
 // ListUnnamed is List for a directory that the user has not asked to upload, and so has not checked for secrets. What
-// Git ignores for any reason stays behind. A hidden file is sent only if Git would commit it, and a .env only if Git
-// tracks it. A .rayignore overrules all that. Python's _env/_unnamed.py has the same rules.
+// Git ignores for any reason stays behind. What is hidden, or in a hidden directory, is sent only if Git tracks it.
+// A .rayignore overrules all that. Python's _env/_unnamed.py has the same rules.
 func ListUnnamed(ctx context.Context, dir string, excludes ...string) (*Listing, error) {
 	lsFiles := func(flags ...string) []string {
 		args := append([]string{"-C", dir, "ls-files", "-z"}, flags...)
@@ -62,8 +62,19 @@ func (v gitView) rule(name string, isDir bool, byPattern string) string {
 		return "Git ignores it"
 	case !isDir && (base == ".env" || strings.HasPrefix(base, ".env.")):
 		return MayHaveSecrets
-	case state == unknownToGit && strings.HasPrefix(base, "."):
-		return "it is hidden, and not in a Git repository"
+	case strings.HasPrefix(base, ".") || v.isInHidden(name):
+		return "it is hidden, and Git does not track it"
 	}
 	return ""
+}
+
+// isInHidden reports whether a path is in a hidden directory that has tracked files. Any other hidden directory is
+// entered only because a .rayignore asks for it.
+func (v gitView) isInHidden(name string) bool {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if v[dir] == tracked && strings.HasPrefix(path.Base(dir), ".") {
+			return true
+		}
+	}
+	return false
 }

@@ -16,11 +16,12 @@ func TestAnUnnamedDirectoryKeepsItsSecrets(t *testing.T) {
 	err := os.CopyFS(top, fstest.MapFS{
 		".gitignore":     {Data: []byte(".env\n*.pem\n.wanted\n")},
 		"app/.gitignore": {Data: []byte("data/\nout/*\n")},
-		"app/.rayignore": {Data: []byte("!.wanted\n.*ignore\n")},
+		"app/.rayignore": {Data: []byte("!.wanted\n!.asked\n.*ignore\n")},
 
 		"app/.env": {}, "app/.settings/a": {}, "app/.wanted": {}, "app/key.pem": {},
 		"app/data/tracked": {}, "app/data/other": {}, "app/out/old": {},
 		"app/.env.local": {}, "app/.env.tracked": {}, "app/.python-version": {},
+		"app/.envrc": {}, "app/.settings/secrets": {}, "app/.untracked/a": {}, "app/.asked/a": {},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -39,14 +40,14 @@ func TestAnUnnamedDirectoryKeepsItsSecrets(t *testing.T) {
 			t.Errorf("it sends %q, not %q", got, want)
 		}
 	}
-	check("out/ .python-version .wanted key.pem")
+	check(".asked/ out/ .asked/a .python-version .wanted key.pem")
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip(err)
 	}
-	git := exec.Command("sh", "-c", "git init && git add --force app/data/tracked app/.env.tracked")
+	git := exec.Command("sh", "-c", "git init && git add --force app/data/tracked app/.env.tracked app/.settings/a")
 	git.Dir = top
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	check(".settings/ data/ out/ .env.tracked .python-version .settings/a .wanted data/tracked")
+	check(".asked/ .settings/ data/ out/ .asked/a .env.tracked .python-version .settings/a .wanted data/tracked")
 }

@@ -152,15 +152,20 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
 @pytest.mark.parametrize(
     ("git", "args", "hidden"),
     [
-        ("", ["main.py"], ".python-version .wanted"),
-        ("", ["--", "python", "main.py"], ".python-version .wanted"),
-        ("git init && git add .env.tracked", ["main.py"], ".env.tracked .python-version .settings .wanted"),
-        ("", ["--working-dir=.", "main.py"], ".env .env.tracked .python-version .settings .wanted"),
+        ("", ["main.py"], ".python-version .wanted/a"),
+        ("", ["--", "python", "main.py"], ".python-version .wanted/a"),
+        ("git init && git add .env.tracked .app/a", ["main.py"], ".app/a .env.tracked .python-version .wanted/a"),
+        ("", ["--working-dir=.", "main.py"], ".app/a .app/secrets .env .env.tracked .envrc .python-version .wanted/a"),
     ],
 )
 def test_a_folder_that_was_not_named_keeps_its_secrets(cluster, tmp_path, git, args, hidden):
-    script = "import glob\nprint(*sorted(glob.glob('.*')), flush=True)\nopen('.env')"
-    write(tmp_path, dict.fromkeys([".env", ".env.tracked", ".python-version", ".settings", ".wanted"], ""))
+    script = """
+        import glob, os
+        print(*sorted(filter(os.path.isfile, glob.glob(".*") + glob.glob(".*/*"))), flush=True)
+        open(".env")
+    """
+    names = ".app/a", ".app/secrets", ".env", ".env.tracked", ".envrc", ".python-version", ".wanted/a"
+    write(tmp_path, dict.fromkeys(names, ""))
     write(tmp_path, {"main.py": script, ".rayignore": "!.wanted\n.rayignore"})
     run("sh", "-c", git, cwd=tmp_path)
     submitted = submit(cluster, *args, cwd=tmp_path)

@@ -9,7 +9,7 @@ import os
 import posixpath
 import subprocess
 import sys
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from raygo._env import _ignore
 
@@ -19,15 +19,13 @@ class GitView:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._tracked = set(self._list("--cached"))
+        self._tracked = _with_folders(self._list("--cached"))
         self._commits: dict[str, bool] = {}
         others = ("--others", "--exclude-standard")
         for name in self._list(*others, "--ignored", "--directory") if _ignore.heeds_git() else ():
             self._commits[name] = False
             self._commits.pop(posixpath.dirname(name), None)  # Git first lists a folder whose content it all ignores
-        for name in (*self._tracked, *self._list(*others)):
-            parts = name.split("/")
-            self._commits.update(("/".join(parts[:end]), True) for end in range(1, len(parts) + 1))
+        self._commits.update(dict.fromkeys(_with_folders(self._list(*others)), True))
 
     def _list(self, *flags: str) -> list[str]:
         command = ["git", "-C", str(self._folder), "ls-files", "-z", *flags]
@@ -53,4 +51,12 @@ class GitView:
             # Libraries that load such a file say nothing if it is missing.
             print(f"raygo: {name} is not uploaded; to send it, add the line !{name} to .rayignore", file=sys.stderr)
             return "it may have secrets, and Git does not track it"
-        return "it is hidden, and not in a Git repository" if path.name.startswith(".") and not commits else ""
+        # A hidden folder without tracked files is entered only because a .rayignore asks for it.
+        above = (folder for folder in PurePosixPath(name).parents if str(folder) in self._tracked)
+        is_hidden = any(each.name.startswith(".") for each in (path, *above))
+        return "it is hidden, and Git does not track it" if is_hidden else ""
+
+
+def _with_folders(names: list[str]) -> set[str]:
+    split = (name.split("/") for name in names)
+    return {"/".join(parts[:end]) for parts in split for end in range(1, len(parts) + 1)}
