@@ -2,12 +2,14 @@ package transcript
 
 import (
 	"bytes"
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -153,6 +155,22 @@ func TestWhatWasRecordedIsPlayedAgain(t *testing.T) {
 	}
 	if !slices.Contains(want, "Ended") || !slices.Equal(got, want) {
 		t.Errorf("played:\n%v\nseen when it was recorded:\n%v", got, want)
+	}
+}
+
+func TestAGuessOfAVariableCannotBeTestedInAnotherProcess(t *testing.T) {
+	written := func(password string) string {
+		return Text(&msg.StartWorker{Env: map[string]string{"PASSWORD": password}})
+	}
+	recorded := written("1234")
+	if recorded != written("1234") || recorded == written("1235") {
+		t.Error("a replay cannot tell which values are equal")
+	}
+	ours := sumKey
+	t.Cleanup(func() { sumKey = ours })
+	sumKey = sync.OnceValue(rand.Text)
+	if recorded == written("1234") {
+		t.Errorf("every process writes %s", recorded)
 	}
 }
 

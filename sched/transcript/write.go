@@ -3,9 +3,11 @@ package transcript
 import (
 	"bytes"
 	"cmp"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"hash/crc32"
 	"hash/fnv"
 	"maps"
 	"reflect"
@@ -13,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -63,13 +66,18 @@ var readByCore = []string{
 // concealedValue matches what concealed makes of a value.
 var concealedValue = regexp.MustCompile(`^sum:[0-9a-f]{8}$`)
 
+// sumKey is the key of the sums of variables. It is written nowhere, so a reader cannot test a guess of a password.
+var sumKey = sync.OnceValue(rand.Text)
+
 // concealed returns environment variables with a sum in place of each value that may be a secret. A sum stays as it is,
 // so a replay prints what was recorded.
 func concealed(env map[string]string) map[string]string {
 	env = maps.Clone(env)
 	for name, value := range env {
 		if !slices.Contains(readByCore, name) && !concealedValue.MatchString(value) {
-			env[name] = fmt.Sprintf("sum:%08x", crc32.ChecksumIEEE([]byte(value)))
+			mac := hmac.New(sha256.New, []byte(sumKey()))
+			_, _ = mac.Write([]byte(value))
+			env[name] = "sum:" + hex.EncodeToString(mac.Sum(nil)[:sumSize])
 		}
 	}
 	return env
