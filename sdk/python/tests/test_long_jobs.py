@@ -149,3 +149,18 @@ def test_a_driver_sends_again_what_its_restarted_peer_had_not_passed_on(driver, 
             program.stdin.write(b"\n")
         program.communicate(timeout=PATIENCE)
         assert program.returncode == 0
+
+
+def test_an_attached_driver_defines_few_classes_for_a_function_in_a_loop(no_session):
+    def count_classes(address, job):
+        calls = []
+        with raygo.init(address, attach=job):
+            refs = [raygo.remote(lambda: calls.append(1) or len(calls)).remote() for _ in range(50)]
+            assert raygo.get(refs) == [1] * 50
+            return len(_session.current().classes)
+
+    with Cluster() as cluster:
+        address = cluster.add().env["RAYGO_ADDRESS"]
+        with raygo.init(address, detached=True):
+            job = raygo.get_runtime_context().get_job_id()
+        assert count_classes(address, job) < 20

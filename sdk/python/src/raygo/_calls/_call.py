@@ -60,7 +60,7 @@ def is_redefined(session: Session, function: object, digest: str) -> bool:
     Each content would be a class of calls of its own, and only tasks of one class reuse a reserved slot and are
     queued ahead at a worker. So all such contents share one class, and each call carries its function as an object.
     """
-    if session.is_attached:  # the job's workers may be of a release that does not know such a class
+    if session.job_predates_0_3:  # the workers of 0.1.0 would run the first content for all
         return False
     code = getattr(function, "__code__", None)
     where = (code.co_filename, code.co_firstlineno) if code else None

@@ -165,6 +165,7 @@ class Session(Connection, abc.ABC):
         self.arena = Arena(self.descriptors[0] if self.descriptors else -1, welcome.get(10, 0), overflow)
         self._sequence: Iterator[int] = itertools.count(welcome.get(11, 0) + 1)
         self.detached: bool = welcome.get(12, False)
+        self.job_predates_0_3 = not welcome.get(45)  # Every SDK since then sets MapsRefs.
         self.cleanup: float = max(welcome.get(13, 1.5e9), 0) / 1e9  # seconds for tasks when the job ends
         self.traced: bool = welcome.get(16, False)
         self.sampled: float = welcome.get(17, 0.0)
