@@ -42,8 +42,8 @@ func (p *Process) Denial(text string) string {
 	case box.user != cell.Same && (denied || p.moved):
 		return fmt.Sprintf("the isolation of the task's peer runs this job as user %d, who can use only $TMPDIR and "+
 			"files that are open to all: open the files with chmod, or start that raygo-peer with --isolation "+
-			"namespaces. Without --isolation user, jobs of the peer's user and of holders of the cluster's key run "+
-			"as the peer's user", box.user)
+			"namespaces. Without --isolation user, jobs from the machines of the peer's user run as that user: "+
+			"join your own machines with a token made with --mine", box.user)
 	case denied && box.landlock:
 		return "the isolation of the task's peer (Landlock) denies new files in the directories above its keys, " +
 			"such as the home and /tmp: use $TMPDIR or a directory that exists already, or start that raygo-peer " +

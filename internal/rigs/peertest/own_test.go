@@ -22,8 +22,8 @@ func writeFileFn(_ context.Context, path string) (uid int, err error) {
 	return os.Getuid(), os.WriteFile(path, nil, 0o600)
 }
 
-// At a peer that runs as root, the jobs of its user and of holders of the key run as root. Other
-// members' jobs get a user of their own, and an error that says so.
+// At a peer that runs as root, the jobs of its user run as root. Other members' jobs get a user of
+// their own, and an error that says so.
 func TestWhoseJobsRunAsThePeersUser(t *testing.T) {
 	t.Parallel()
 	if r := launch.Probe(t.Context()); r.Tier != launch.TierUser {
@@ -32,17 +32,19 @@ func TestWhoseJobsRunAsThePeersUser(t *testing.T) {
 	_, peers := keyed(t)
 	holder := peers[0]
 	anns, annsLaptop := invited(t, holder, "peer", "ann"), invited(t, holder, "client", "ann")
+	fleet := invited(t, holder, "peer", "cluster")
 	var inv ipc.Invite
-	holder.Ask(t, &ipc.Query{Op: ipc.QueryInvite, ID: "peer"}, &inv)
+	holder.Ask(t, &ipc.Query{Op: ipc.QueryInvite, ID: "peer", Filters: []string{"user=cluster"}}, &inv)
 	strict := peertest.Start(t, node.Config{
 		CPUs: 1, Join: inv.Text, LoopbackDir: t.TempDir(), Listen: []string{"/ip4/127.0.0.1/tcp/0"}, Isolation: "user",
 	})
-	waitFor(t, "they meet", func() bool { return answered(t, holder) >= 4 && answered(t, annsLaptop) >= 4 })
+	waitFor(t, "they meet", func() bool { return answered(t, holder) >= 5 && answered(t, annsLaptop) >= 5 })
 	for name, c := range map[string]struct {
 		from, at *peertest.Peer
 		own      bool
 	}{
-		"a holder of the key":          {holder, anns, true},
+		"a holder of the key":          {holder, fleet, true},
+		"a holder, at another user's":  {holder, anns, false},
 		"the same user":                {annsLaptop, anns, true},
 		"another member":               {annsLaptop, holder, false},
 		"a holder, at a stricter peer": {holder, strict, false},

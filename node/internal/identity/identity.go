@@ -1,5 +1,5 @@
 // Package identity says who a peer is, and which jobs are its own. Those run as its user: the jobs that
-// this user submitted, and those of holders of the cluster's key.
+// this user submitted, and those of holders of the cluster's key if this peer is one of their machines.
 package identity
 
 import (
@@ -75,5 +75,9 @@ func (p *Peer) IsOwn(id raygo.JobID, info *wire.JobInfo, owner string) bool {
 		return false
 	}
 	// A job may run for longer than the certificate that it began with.
-	return cert.Verify(p.Membership.ClusterPublic(), cert.NotBefore) == nil && cert.Caller().MayUse(p.Caller().Identity)
+	if cert.Verify(p.Membership.ClusterPublic(), cert.NotBefore) != nil {
+		return false
+	}
+	// The key gives access to every member's jobs, but not to the files on other people's machines.
+	return cert.Caller().MayUse(p.Caller().Identity) && cert.Caller().SharesSecretsWith(p.Caller())
 }

@@ -57,8 +57,8 @@ func (i *Isolation) Check(l *launch.Launcher, log *slog.Logger) error {
 			"has neither; see raygo-peer doctor", startup.ErrConfig, i.Hide[0], r.Tier)
 	}
 	if i.refusesOthers(l) {
-		log.Warn("this peer runs no other member's job, since it cannot isolate tasks: it runs the jobs of this user "+
-			"and of holders of the cluster key, with this user's full permissions", "missing", r.Missing)
+		log.Warn("this peer runs no other member's job, since it cannot isolate tasks: it runs only the jobs of this "+
+			"user's machines, with this user's full permissions", "missing", r.Missing)
 	} else if !r.Tier.AtLeast(launch.TierNamespaces) {
 		log.Warn("tasks are not isolated from this user: a task can do "+r.Tier.Means(),
 			"tier", r.Tier, "missing", r.Missing)

@@ -95,6 +95,21 @@ def test_only_an_own_job_sees_the_home_of_a_peer(cluster, monkeypatch):
     assert [peer.drive(cluster.shared, script).stdout for peer in (first, bobs)] == ["True\n", "False\n"]
 
 
+def test_the_cluster_key_opens_only_the_homes_of_its_holders_machines(cluster, monkeypatch):
+    first = cluster.add(f"--cluster-key={cluster.dir}/key")
+    home = write(cluster.dir / "home", {".ssh/id": "not a key"})
+    tokens = {"mine": ["--mine"], "fleet": ["--user=cluster"], "bobs": ["--user=bob"], "plain": []}
+    with monkeypatch.context() as patch:
+        patch.setenv("HOME", str(home))
+        for name, flags in tokens.items():
+            join(cluster, name, *flags)
+    script = f"""
+        look = raygo.remote(lambda: os.path.exists("{home}/.ssh/id"))
+        print(*(at for at in {list(tokens)} if raygo.get(look.options(resources={{at: 1}}).remote())))
+    """
+    assert first.drive(cluster.shared, script).stdout == "mine fleet\n"
+
+
 def test_another_members_job_has_a_home_of_its_own_and_the_uv_of_the_peer(cluster, monkeypatch):
     home = write(cluster.dir / "home", {".local/bin/uv": "#!/bin/sh\necho the-peers-uv", ".local/bin/other": ""})
     (home / ".local/bin/uv").chmod(0o755)
