@@ -179,7 +179,8 @@ func (x *Executor) ledgerSoon(longRun time.Duration) *ledger {
 	later, longAgo := x.led.emptied(), x.step.Now.Add(-longRun).UnixNano()
 	for w := range x.allWorkers {
 		a := w.holder()
-		if a == nil || a.slot.ledger != x.led || w.state == stopping || w.state == blocked && w.paused && a.mayGoAhead() {
+		if a == nil || a.slot.ledger != x.led || w.state == stopping ||
+			w.state == blocked && w.paused && a.mayGoAhead() {
 			continue
 		}
 		stays := a.reservedAt < longAgo
