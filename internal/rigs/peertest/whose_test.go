@@ -343,10 +343,10 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 	waitFor(t, "the job has a follower", func() bool {
 		return slices.Equal(program().Followers, []string{peers[1].Ready.ID})
 	})
-	if err := peers[0].Drain(t.Context()); err != nil { // The follower of two takes over only by a handover.
-		t.Fatal(err)
-	}
 	peers[0].Stop()
+	waitFor(t, "the follower of two is told not to wait for the owner", func() bool {
+		return peers[1].Asked(&ipc.Query{Op: ipc.QueryRecover, ID: peers[0].Ready.ID}, &[]ipc.WaitingJob{}) == nil
+	})
 	thief.pose(peers[1], object)
 	if heard := thief.heard(job); heard != nil {
 		t.Error(heard)

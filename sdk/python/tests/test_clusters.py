@@ -96,7 +96,7 @@ def test_tasks_and_objects_of_a_killed_peer_are_made_again(cluster, tmp_path):
             time.sleep(1000 * is_doomed())
             yield value[0]
 
-        stream = steps.remote(large.remote())
+        stream = steps.options(allow_changed_items=True).remote(large.remote())
         print(raygo.get(next(stream)))
         os.kill({doomed.process.pid}, 9)
         print(*raygo.get(list(stream)))
