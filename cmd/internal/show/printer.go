@@ -6,7 +6,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"unicode"
+
+	"github.com/raygo/raygo/internal/plaintext"
 )
 
 // The formats of output.
@@ -41,20 +42,11 @@ func (p Printer) Value(v any, table func(w io.Writer)) error {
 	default:
 		var buf bytes.Buffer
 		table(&buf)
-		b = bytes.Map(withoutControl, buf.Bytes())
+		b = []byte(plaintext.Of(buf.String()))
 	}
 	if err != nil {
 		return fmt.Errorf("encode the answer: %w", err)
 	}
 	_, err = p.Out.Write(b)
 	return err
-}
-
-// withoutControl replaces a control character other than a line end or a tab, since tables and reports quote users'
-// text.
-func withoutControl(r rune) rune {
-	if unicode.IsControl(r) && r != '\n' && r != '\t' {
-		return ' '
-	}
-	return r
 }

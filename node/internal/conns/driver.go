@@ -1,7 +1,10 @@
 package conns
 
 import (
+	"slices"
+
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/plaintext"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -23,6 +26,7 @@ func (p *Proc) Show(l *ipc.Log) {
 	if p.joined && !p.parent.Script.isFor(p, l) {
 		return
 	}
+	l = withPlainNames(l)
 	if p.conn.Backlog() < softBacklog {
 		p.tellUnshown()
 		p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeLog, l) })
@@ -36,6 +40,21 @@ func (p *Proc) Show(l *ipc.Log) {
 	}
 	p.table.late[p] = struct{}{}
 	p.table.Loop.CatchUpIn(loop.CatchUpPeriod)
+}
+
+// withPlainNames returns a copy of a Log without control characters in what raygo itself says, which quotes users'
+// names. What tasks have printed stays as it is.
+func withPlainNames(l *ipc.Log) *ipc.Log {
+	plain := *l
+	plain.Function, plain.Actor = plaintext.Of(l.Function), plaintext.Of(l.Actor)
+	plain.Summary = plaintext.Of(l.Summary)
+	if l.Warning || l.Hint {
+		plain.Lines = slices.Clone(l.Lines)
+		for i, line := range l.Lines {
+			plain.Lines[i] = plaintext.Of(line)
+		}
+	}
+	return &plain
 }
 
 // tellUnshown tells a driver how many lines it has missed, if any, and sends it the summary that it has missed.

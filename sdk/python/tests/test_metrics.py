@@ -38,6 +38,18 @@ def test_names_that_are_not_utf8_are_counted_as_one(no_session):
         until(lambda: series in cluster.peers[0].raygo("metrics"))
 
 
+def test_a_name_sends_no_escape_code_to_the_terminal(tmp_path):
+    script = r"""
+    raygo.get(raygo.remote(print).options(name="a\x1b[2Jb").remote("\x1b[1mbold"))
+    raygo.wait([raygo.remote(print).options(name="c\x1b[2Jd", resources={"absent": 1}).remote()], timeout=3)
+    """
+    with Cluster() as cluster:
+        peer = cluster.add("--http=127.0.0.1:0")
+        done = peer.drive(tmp_path, script)
+        until(lambda: 'function="a [2Jb"' in peer.raygo("metrics"))
+    assert "\x1b[1mbold" in done.stdout and "\x1b[2J" not in done.stdout + done.stderr
+
+
 def totals(peer):
     """The sum of each counter of programs, over all its series."""
     found = collections.Counter()

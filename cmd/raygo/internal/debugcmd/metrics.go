@@ -12,6 +12,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/plaintext"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -47,7 +48,12 @@ The user that runs Prometheus must be able to read the token file, or a copy.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), metricsWait)
 			defer cancel()
-			return readHTTP(ctx, cmd.OutOrStdout(), &at, "/metrics")
+			var metrics bytes.Buffer
+			if err := readHTTP(ctx, &metrics, &at, "/metrics"); err != nil {
+				return err
+			}
+			_, err = io.WriteString(cmd.OutOrStdout(), plaintext.Of(metrics.String()))
+			return err
 		},
 	}
 	cmd.Flags().BoolVar(&access, "access", false, "print the address, token and scrape configuration instead")
