@@ -167,8 +167,8 @@ func TestAChangedStructArrivesWholeOrNotAtAll(t *testing.T) {
 	}
 	type changed struct{ Price, Added, discount int }
 	f, b, _ := encodeFor(anyBuild, reflect.ValueOf(&invoice{discount: 1}).Elem())
-	if _, err := decodeAs[changed](b, byte(f)); err == nil || !strings.Contains(err.Error(), "discount") {
-		t.Errorf("an unexported field: %v", err)
+	if got, err := decodeAs[changed](b, byte(f)); err == nil || !strings.Contains(err.Error(), "discount") {
+		t.Errorf("an unexported field is %d: %v", got.discount, err)
 	}
 }
 

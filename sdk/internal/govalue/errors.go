@@ -63,21 +63,21 @@ type withoutLinks struct{ Host }
 func (withoutLinks) EncodeLink(any) ([]byte, error) { return nil, errors.ErrUnsupported }
 
 // StandIn returns an error in which errors.Is and errors.As find the original.
-func (id ErrorIdentity) StandIn(host Host) error { return &standIn{id: id, host: host} }
+func (id ErrorIdentity) StandIn(host Host) error { return &standInError{id: id, host: host} }
 
-type standIn struct {
+type standInError struct {
 	id   ErrorIdentity
 	host Host
 	// matches has the sentinels that the original's method Is accepts.
 	matches []error
 }
 
-func (e *standIn) Error() string           { return e.id.Text }
-func (e *standIn) identity() ErrorIdentity { return e.id }
+func (e *standInError) Error() string           { return e.id.Text }
+func (e *standInError) identity() ErrorIdentity { return e.id }
 
 // Is takes an error with the original's type, text and value for the original. A registered sentinel would have
 // arrived as itself.
-func (e *standIn) Is(target error) bool {
+func (e *standInError) Is(target error) bool {
 	v := reflect.ValueOf(target)
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
 		return false
@@ -100,7 +100,7 @@ func (e *standIn) Is(target error) bool {
 }
 
 // As decodes the original, if target points to its type.
-func (e *standIn) As(target any) bool {
+func (e *standInError) As(target any) bool {
 	to := reflect.ValueOf(target).Elem()
 	original, ok := e.restore(to.Type())
 	if ok {
@@ -109,7 +109,7 @@ func (e *standIn) As(target any) bool {
 	return ok
 }
 
-func (e *standIn) restore(t reflect.Type) (reflect.Value, bool) {
+func (e *standInError) restore(t reflect.Type) (reflect.Value, bool) {
 	if e.id.Value == nil || errorTypeName(t) != e.id.Type {
 		return reflect.Value{}, false
 	}
@@ -120,11 +120,11 @@ func (e *standIn) restore(t reflect.Type) (reflect.Value, bool) {
 // The two ways to wrap errors. errors.Unwrap knows only the first.
 type (
 	wrappingError struct {
-		*standIn
+		*standInError
 		inner error
 	}
 	joinedError struct {
-		*standIn
+		*standInError
 		inner []error
 	}
 )
@@ -187,9 +187,9 @@ func (e *Encoder) describeError(failure error) sentError {
 func (d *decoder) sentError() error {
 	var sent sentError
 	For(reflect.TypeFor[sentError]()).decode(d, unsafe.Pointer(&sent))
-	e := &standIn{id: ErrorIdentity{Text: sent.Text}, host: d.host, matches: sent.Matches}
+	e := &standInError{id: ErrorIdentity{Text: sent.Text}, host: d.host, matches: sent.Matches}
 	if n := len(sent.Matches); n > 0 {
-		if last, ok := any(sent.Matches[n-1]).(*standIn); ok {
+		if last, ok := any(sent.Matches[n-1]).(*standInError); ok {
 			name, value, _ := strings.Cut(last.id.Text, "\x00")
 			e.id.Type, e.matches = name, sent.Matches[:n-1]
 			if value != "" {
