@@ -112,7 +112,7 @@ func (o *Options) complete() {
 		o.Root = "/"
 	}
 	if o.SMI == "" && o.Root == "/" {
-		o.SMI = findSMI()
+		o.SMI = FindSMI()
 	}
 	if o.Env == nil && o.Root == "/" {
 		o.Env = os.LookupEnv

@@ -65,8 +65,8 @@ func (m *Machine) accessibleGPUs(r root) (found []gpu) {
 	return found
 }
 
-// findSMI names nvidia-smi. WSL 2 has it in a directory that the PATH of ssh and of services lacks.
-func findSMI() string {
+// FindSMI names nvidia-smi. WSL 2 has it in a directory that the PATH of ssh and of services lacks.
+func FindSMI() string {
 	const usual, inWSL = "nvidia-smi", "/usr/lib/wsl/lib/nvidia-smi"
 	for _, program := range []string{usual, inWSL} {
 		if _, err := exec.LookPath(program); err == nil {

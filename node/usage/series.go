@@ -22,8 +22,7 @@ import (
 const (
 	seriesEvery  = 5 * time.Second
 	seriesPoints = int(time.Hour / seriesEvery)
-	gpusEvery    = 3 * seriesEvery // less often, because it starts a program
-	gpusWait     = 3 * time.Second // for its answer
+	gpusWait     = 3 * time.Second // for the answer of nvidia-smi
 	shareOver    = time.Second     // the shortest interval for a meaningful CPU share
 )
 
@@ -64,7 +63,7 @@ func New(path string, gpus bool, log *slog.Logger) *Meter {
 		return space
 	})}
 	if gpus {
-		m.smi, _ = exec.LookPath("nvidia-smi") // without it, GPUs are not measured
+		m.smi, _ = exec.LookPath(machine.FindSMI()) // without it, GPUs are not measured
 	}
 	return m
 }
@@ -87,8 +86,8 @@ func (m *Meter) Run(ctx context.Context, count func() Counts) error {
 	defer tick.Stop()
 	was := count()
 	m.times(machine.ReadTimes())
-	for looks := 0; ; looks++ {
-		if m.smi != "" && looks%int(gpusEvery/seriesEvery) == 0 {
+	for {
+		if m.smi != "" {
 			m.readGPUs(ctx)
 		}
 		select {

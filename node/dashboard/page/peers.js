@@ -70,7 +70,7 @@ const Row = memo(({ n, gpus }) => {
     <td class="num ${n.pending_tasks ? '' : 'soft'}">${count(n.pending_tasks)}</td>
     <${Use} of=${use.cpu(n)} title=${u && `${digits(u.cpu * u.cpus)} of ${plural(u.cpus, 'CPU')}`} />
     <${Use} full of=${use.memory(n)} title=${u && `${bytes(u.memory_used)} of ${bytes(u.memory_total)}`} />
-    ${gpus && html`<${Use} of=${use.gpu(n)} title=${u?.gpus?.map((g) => `${g.name}: ${percent(g.busy)}`).join(', ')} />`}
+    ${gpus && html`<${Use} of=${use.gpu(n)} title=${u?.gpus?.map((g) => `${g.name}: ${percent(g.busy)}, ${bytes(g.memory_used)} of ${bytes(g.memory_total)}`).join('\n')} />`}
     <${Use} full=${store.waiting_puts > 0} of=${use.store(n)}
       title=${`${bytes(store.used)} of ${bytes(store.limit)}${store.spilled ? `, and ${bytes(store.spilled)} on disk` : ''}`} />
     <${Use} full of=${use.disk(n)} title=${u && `${bytes(u.disk_used)} of ${bytes(u.disk_total)}`} />

@@ -70,6 +70,10 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return mainAddr(&r) }},
 		{Head: "host", Cell: func(r ipc.NodeRow) string { return r.Hostname }},
 	}, false)
+	if gpus := show.GPUs(st.Nodes.Rows); len(gpus) > 0 {
+		fmt.Fprintln(w, "\nGPUs:")
+		show.Rows(w, gpus, show.GPUColumns, false)
+	}
 	printDrains(w, st.Nodes.Rows)
 	printAbsent(w, st.Nodes.Rows)
 	printRemembered(w, &st.Nodes)

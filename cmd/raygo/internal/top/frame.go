@@ -89,13 +89,15 @@ func frame(now, before *Snapshot, room size) []string {
 	functions, all := counts(now, before)
 	lines := head(&now.Status, &all)
 
-	workers := workerTable(&now.Workers, room)
+	workers, gpus := workerTable(&now.Workers, room), gpuTable(peers, room)
 	peersMost, functionsMost := len(peers), len(functions)
 	if room.height > 0 {
 		// Each of the two tables needs a blank line, a header, and a line for omitted rows.
-		peersMost, functionsMost = split(max(2, room.height-len(lines)-len(workers)-6), peersMost, functionsMost)
+		left := room.height - len(lines) - len(workers) - len(gpus) - 6
+		peersMost, functionsMost = split(max(2, left), peersMost, functionsMost)
 	}
 	lines = append(lines, table("peers", peers, peersMost, peerColumns)...)
+	lines = append(lines, gpus...)
 	lines = append(lines, table("functions", functions, functionsMost, functionColumns)...)
 	lines = append(lines, workers...)
 	if room.height > 0 && len(lines) > room.height {
@@ -107,6 +109,19 @@ func frame(now, before *Snapshot, room size) []string {
 		}
 	}
 	return lines
+}
+
+// gpuTable lists the peers' GPUs in up to a fifth of the screen. It is empty if there are none.
+func gpuTable(peers []ipc.NodeRow, room size) []string {
+	gpus := show.GPUs(peers)
+	most := len(gpus)
+	if room.height > 0 {
+		most = min(most, room.height/5)
+	}
+	if most == 0 {
+		return nil
+	}
+	return table("GPUs", gpus, most, show.GPUColumns)
 }
 
 // split divides lines between two tables that want a and b. Each gets half, plus what the other

@@ -49,6 +49,23 @@ func TestFrameSaysWhatThereIs(t *testing.T) {
 	}
 }
 
+func TestFrameHasEachGPUOfTheLivingPeersOnce(t *testing.T) {
+	s := snapshot(noon, 3, 1, 0)
+	for i, ids := range [][]string{{"GPU-dead"}, {"GPU-a"}, {"GPU-a", "GPU-b"}} {
+		use := &ipc.MachineUse{}
+		for _, id := range ids {
+			use.GPUs = append(use.GPUs, ipc.GPUUse{ID: id, Busy: 0.93, Memory: 2 << 30, MemoryTotal: 16 << 30})
+		}
+		s.Status.Nodes.Rows[i].Use = use
+	}
+	all := strings.Join(frame(s, nil, size{}), "\n")
+	for part, want := range map[string]int{"GPU-dead": 0, "GPU-a": 1, "GPU-b": 1, "93%": 2, "/16 GiB": 2} {
+		if got := strings.Count(all, part); got != want {
+			t.Errorf("%q is there %d times, want %d:\n%s", part, got, want, all)
+		}
+	}
+}
+
 // Whatever there is to show and however small the screen, no line is too long and
 // there are not too many.
 func TestFrameFits(t *testing.T) {
