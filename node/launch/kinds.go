@@ -65,12 +65,12 @@ type templates struct {
 	live int
 }
 
-// mayFork reports whether a worker can come from a template. Drivers of GPUs do not survive a fork, and a control
-// group would not count the memory that the worker shares.
+// mayFork reports whether a worker can come from a template. A control group would not count the memory that the
+// worker shares. A template checks that it has not started CUDA, but knows nothing of other accelerators' drivers.
 func mayFork(s *Spec, own, env []string) bool {
 	const off = TemplatesVariable + "=off"
 	wanted := !slices.Contains(own, off) && !slices.Contains(env, off)
-	return wanted && s.Forks && s.Script == "" && len(s.GPUIDs)+len(s.Accelerators) == 0 && s.Memory == 0
+	return wanted && s.Forks && s.Script == "" && len(s.Accelerators) == 0 && s.Memory == 0
 }
 
 // use notes the start of a worker. It returns the kind if the worker is to be forked; call done afterwards.

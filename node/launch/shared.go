@@ -58,8 +58,8 @@ func whyNoFork(s *Spec) string {
 	switch {
 	case !platform.IsLinux:
 		return "workers are forked only on Linux"
-	case len(s.GPUIDs)+len(s.Accelerators) > 0:
-		return "a worker with GPUs or other accelerators cannot be forked"
+	case len(s.Accelerators) > 0:
+		return "a worker with accelerators other than GPUs cannot be forked"
 	case s.Memory > 0:
 		return "a worker with an enforced memory limit cannot be forked"
 	case !s.Forks:

@@ -35,6 +35,7 @@ def edit(name, text):
         file.write(text)
 """
 MODEL = "import os\nLOADER, WEIGHTS = os.getpid(), os.path.dirname(__file__) + '/weights'\n"
+STARTS_CUDA = "import sys, types\nsys.modules['torch.cuda'] = types.SimpleNamespace(is_initialized=lambda: True)"
 
 
 @pytest.fixture(scope="module")
@@ -56,6 +57,15 @@ def test_tasks_and_actors_share_one_import(peer, tmp_path):
     write(tmp_path, {"weights": "abc"})
     module = "import io\nRAW = open(WEIGHTS, 'rb', 0)\nRAW.read(1)\nFILE = io.TextIOWrapper(RAW)\nprint('loading')"
     assert drive(peer, tmp_path, module, script).stderr.count("loading") == 1
+
+
+def test_a_progress_bar_is_no_obstacle_and_workers_can_make_locks(peer, tmp_path):
+    module = "import multiprocessing, tqdm\nmultiprocessing.set_start_method('spawn')\nlist(tqdm.tqdm(range(3)))"
+    script = """
+    assert loads() == 1
+    assert in_new_actors("multiprocessing.Lock().acquire() and len(list(tqdm.tqdm(range(3))))") == [3, 3]
+    """
+    assert "leaked" not in drive(peer, tmp_path, module, script).stderr
 
 
 def test_new_workers_get_edits_and_still_share(peer, tmp_path):
@@ -109,7 +119,8 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
         ("import numpy.random as nr\nnr.set_state(nr.get_state())", "", "the state of a random generator"),
         ("from numpy.random import SeedSequence as Root\nROOT = Root()", "", "the state of a random generator"),
         ("import numpy.random as nr\nROOT = nr.SeedSequence(pool_size=8)", "", "the state of a random generator"),
-        ("", "num_gpus=1", "with GPUs"),
+        (STARTS_CUDA, "num_gpus=0.5", "initialised CUDA"),
+        ("import multiprocessing\nLOCK = multiprocessing.get_context('spawn').Lock()", "", "since they"),
     ],
 )
 def test_an_unsafe_fork_is_refused_with_its_reason(peer, tmp_path, module, options, reason):

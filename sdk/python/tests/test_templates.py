@@ -238,9 +238,14 @@ def test_the_setting_turns_templates_off(peer, tmp_path):
     run(sys.executable, write(tmp_path, {"main.py": program}) / "main.py", env=peer.env | {"RAYGO_TEMPLATES": "off"})
 
 
-def test_workers_with_gpus_are_new(tmp_path):
+def test_workers_with_gpus_are_forked_and_see_their_own(tmp_path):
+    script = """
+    actors = started(Frames, forked=[True] * 4, num_gpus=0.5)
+    seen = each(actors, lambda *_: (os.environ["CUDA_VISIBLE_DEVICES"], *map(str, raygo.get_gpu_ids())))
+    assert sorted(seen) == [("0", "0"), ("0", "0"), ("1", "1"), ("1", "1")], seen
+    """
     with Cluster() as cluster:
-        drive(cluster.add("--num-gpus=1", cpus=3), tmp_path, " started(Plain, forked=[False] * 3, num_gpus=0.25)")
+        drive(cluster.add("--num-gpus=2", cpus=4), tmp_path, script)
 
 
 @pytest.mark.long

@@ -9,7 +9,7 @@ from __future__ import annotations
 import itertools
 import os
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from raygo._env import _late, _search
 
@@ -35,8 +35,15 @@ _FRAMEWORKS_OF_RLLIB = ("tensorflow", "jax")
 # Functions that each worker calls after a template has forked it. `_libraries` adds those that Ray's libraries need.
 renewals: set[Callable[[], object]] = set()
 
+_GPU_DRIVERS = ("/dev/nvidia", "/dev/kfd", "/dev/dxg")  # of NVIDIA, AMD and WSL 2
 _MAX_OPCODES = 20_000  # the rest of a longer pickle is data
 _SUBIMPORT = ("cloudpickle.cloudpickle", "subimport")
+
+
+def has_started_cuda(open_files: Iterable[str]) -> bool:
+    """Say whether torch has started CUDA, or any library has opened a GPU's driver. Neither survives a fork."""
+    cuda = sys.modules.get("torch.cuda")
+    return bool(cuda and cuda.is_initialized()) or any(name.startswith(_GPU_DRIVERS) for name in open_files)
 
 
 def variables(pickled: bytes) -> dict[str, str]:

@@ -17,10 +17,11 @@ workers of one template share the seed of `hash()` for strings and the addresses
 visit the template's objects. Arrow's jemalloc pool, if a task switches to it, has no background thread. The code of
 `.pth` files runs once, in the template: turn templates off if it keeps a process ID or random state.
 
-A worker is not forked if it has GPUs, an enforced `memory` limit, `conda`, `py_executable`, or a `sitecustomize` or
-`usercustomize` from outside the standard library. Workers also start as new interpreters if the template dies or
-hangs, or if an import or a `.pth` file in it prints something, leaves a file open or starts a thread. A peer has at
-most 16 templates. Each ends with its job, or a minute after its last fork.
+A worker is not forked if it has accelerators other than GPUs, an enforced `memory` limit, `conda`, `py_executable`, or
+a `sitecustomize` or `usercustomize` from outside the standard library. Workers also start as new interpreters if the
+template dies or hangs, or if an import or a `.pth` file in it prints something, leaves a file open, starts a thread or
+initialises CUDA. Workers with different GPUs have different templates. A peer has at most 16 templates. Each ends with
+its job, or a minute after its last fork.
 """
 
 from __future__ import annotations
@@ -70,6 +71,8 @@ def serve(start_file: str, start: Mapping[str, Any], packages: Sequence[str]) ->
             shared = Server(_refuse)
     elif packages and _is_plain(start["env"]):
         _import(packages, tuple(_imports.layers()))
+    if _heavy.has_started_cuda(_linux.open_files().values()):
+        _refuse("an import has initialised CUDA, which does not survive a fork. Do that in a task or a constructor")
     if threads := [thread.name for thread in threading.enumerate()[1:]] or _native_threads():
         _refuse(
             f"an import or a .pth file has started a thread ({threads[0]}), which a fork would lack. "

@@ -18,6 +18,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
 
+from raygo._env import _heavy
 from raygo._platform import _linux
 from raygo._worker import _streams
 from raygo._worker._cache import _reads
@@ -49,9 +50,14 @@ class Server:
             stream.keep()
             stream.restore()  # ends an unfinished line
         _release_services()
-        opened = {number: name for number, name in _linux.open_files().items() if number not in inherited}
+        # Since Python 3.14 any lock of multiprocessing, such as tqdm's, starts a tracker that cleans up after it.
+        tracker = getattr(sys.modules.get("multiprocessing.resource_tracker"), "_resource_tracker", None)
+        exempt = {*inherited, tracker and tracker._fd}
+        opened = {number: name for number, name in _linux.open_files().items() if number not in exempt}
         if obstacle := _obstacle(opened) or cleanups.obstacle():
             refuse(obstacle)
+        if tracker:  # Without an obstacle it tracks nothing. A worker that needs one starts its own.
+            tracker._stop()
         if self._seeds.is_in_doubt:
             refuse("they change the state of a random generator. Do that in a task or a constructor")
         self._readers = [number for number in opened if _is_reader(number)]
@@ -124,8 +130,7 @@ def _release_tqdm(module: Any) -> None:
 
 def _obstacle(opened: dict[int, str]) -> str:
     """Say what forks would share that each worker needs for itself, or return ""."""
-    cuda = sys.modules.get("torch.cuda")
-    if (cuda and cuda.is_initialized()) or any(name.startswith("/dev/nvidia") for name in opened.values()):
+    if _heavy.has_started_cuda(opened.values()):
         return "they have initialised CUDA, which does not survive a fork"
     for number, name in opened.items():
         is_log = fcntl.fcntl(number, fcntl.F_GETFL) & os.O_APPEND
