@@ -22,7 +22,8 @@ from typing import Any
 from cloudpickle import cloudpickle
 
 from raygo._objects import _annotations, _class_hooks, _class_names, _enums, _reducers
-from raygo._objects._reducers import Call, functions_in, is_constant
+from raygo._objects._reducers import functions_in, is_constant
+from raygo._objects._steps import Call
 
 _PLAIN_METACLASSES = (object, type, abc.ABCMeta)
 _OF_LAYOUT = ("__dict__", "__weakref__", "_abc_impl")  # Python makes these for each class.

@@ -13,9 +13,9 @@ from collections import deque
 from typing import Any, NoReturn
 
 from raygo._objects import _reducers, _store, _values
-from raygo._objects._reducers import Call
 from raygo._objects._refs import ObjectRef, keep_for_ever
 from raygo._objects._session import Session
+from raygo._objects._steps import Call
 from raygo._protocol import _failures
 from raygo.exceptions import UnserializableException, _blank, _fill, _members, _State, _state
 

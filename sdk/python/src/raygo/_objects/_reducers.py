@@ -21,6 +21,7 @@ from typing import Any, cast
 import cloudpickle
 
 from raygo._objects import _annotations, _lazy_imports, _sentinels, _tensors
+from raygo._objects._steps import Call
 from raygo._protocol._arena import shares_tensors
 from raygo.exceptions import _blank, _fill, _members, _state
 
@@ -55,16 +56,6 @@ members_sent: contextvars.ContextVar[dict[type, dict[str, Any]]] = contextvars.C
 Reducer = Callable[[Any], Any]  # returns what __reduce__ does, or NotImplemented
 
 
-class Call:
-    """Is unpickled as the result of a call."""
-
-    def __init__(self, function: Callable[..., Any], *args: Any) -> None:
-        self._reduced = function, args
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return self._reduced
-
-
 @functools.lru_cache(1024)
 def reducer_of(cls: type) -> Reducer | None:
     """Return how instances of a class travel, if that is not as pickle has it."""
@@ -81,7 +72,9 @@ def reducer_of(cls: type) -> Reducer | None:
     if cls is _sentinels.TYPE:
         return lambda sentinel: NotImplemented if has_name(sentinel) else _sentinels.reduce(sentinel)
     if cls is getattr(sys.modules.get("torch"), "Tensor", None) and shares_tensors():
-        return _tensors.reduce
+        return _tensors.reduce_shared
+    if cls.__module__ == "torch.storage" and cls.__name__ in ("TypedStorage", "UntypedStorage"):
+        return _tensors.reduce_storage
     if cls.__module__ == "dataclasses" and cls.__name__.endswith("_TYPE"):
         return _marker_of_dataclasses
     names = {f"{getattr(base, '__module__', '')}.{base.__name__}" for base in cls.__mro__}

@@ -10,6 +10,7 @@ from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from raygo._calls._own_code import fields_of
+from raygo._objects._tensors import bytes_of
 from raygo._worker._state import _memory
 from raygo._worker._state._code import Code
 
@@ -70,7 +71,7 @@ class _Pickler(pickle.Pickler):
             return value.gi_frame.f_lasti, dict(value.gi_frame.f_locals)
         if package == "torch" and hasattr(kind, "untyped_storage"):
             self.memories.append(value.untyped_storage())
-            return pickle.PickleBuffer(_memory.bytes_of(value.untyped_storage())) if value.is_cpu else value._version
+            return pickle.PickleBuffer(bytes_of(value.untyped_storage())) if value.is_cpu else value._version
         if package == "itertools" and kind.__name__ == "count":
             return repr(value)
         if kind.__name__ == "ndarray":

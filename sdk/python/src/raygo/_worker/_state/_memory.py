@@ -6,7 +6,6 @@ each storage of tensors, and they follow in a table.
 
 from __future__ import annotations
 
-import ctypes
 import itertools
 import pickle
 import sys
@@ -14,7 +13,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from raygo._objects._reducers import Call
+from raygo._objects._steps import Call
+from raygo._objects._tensors import bytes_at, bytes_of
 from raygo._worker._state import _rebuild
 
 _MAX_COMPARED = 16  # views with gaps that are compared in pairs
@@ -61,7 +61,7 @@ class Table:
             members = [self._members[extent.number] for extent in group]
             if all(extent.number in self.owners for extent in group) and not _must_share(members, size):
                 continue
-            block = Call(_rebuild.last, pickle.PickleBuffer(_bytes_at(start, size, members)))
+            block = Call(_rebuild.last, pickle.PickleBuffer(bytes_at(start, size, members)))
             for extent, each in zip(group, members, strict=True):
                 if extent.number in self.owners:
                     layout = address_of(each) - start, each.shape, each.strides, each.dtype, each.flags.writeable
@@ -119,17 +119,6 @@ def _alone(storage: Any) -> Call:
         return Call(_rebuild.storage_in, pickle.PickleBuffer(bytes_of(storage)), 0, storage.nbytes(), False)
     torch = sys.modules["torch"]
     return Call(_rebuild.storage_of, torch.empty(0, dtype=torch.uint8, device=storage.device).set_(storage))
-
-
-def bytes_of(storage: Any) -> Any:
-    """Return the bytes of a storage in main memory as a buffer, which torch itself does not offer."""
-    return _bytes_at(storage.data_ptr(), storage.nbytes(), storage) if storage.data_ptr() else bytearray()
-
-
-def _bytes_at(address: int, size: int, owner: object) -> Any:
-    block: Any = (ctypes.c_ubyte * size).from_address(address)
-    block.owner = owner  # keeps the memory allocated
-    return block
 
 
 def address_of(array: Any) -> int:

@@ -20,8 +20,9 @@ from typing import Any, NamedTuple
 
 from raygo._calls._own_code import ABSENT, contents, fields_of
 from raygo._objects import _random, _reducers, _values
-from raygo._objects._reducers import Call, is_constant, is_written_in_python
+from raygo._objects._reducers import is_constant, is_written_in_python
 from raygo._objects._refs import ObjectRef, pickling
+from raygo._objects._steps import Call
 from raygo._worker._state import _manifest, _memory, _outline, _rebuild
 from raygo._worker._state._code import Code
 from raygo._worker._state._unsaved import Loss, Suspects

@@ -13,7 +13,8 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raygo._objects import _values
-from raygo._worker._state import _folders, _logging, _memory, _unsaved
+from raygo._objects._tensors import bytes_of
+from raygo._worker._state import _folders, _logging, _unsaved
 from raygo._worker._state._code import Code
 
 
@@ -51,7 +52,7 @@ def _set_numpy_state(random: Any, state: Any) -> None:
 
 def _torch_states(torch: Any) -> list[bytes]:
     states = [torch.get_rng_state(), *(torch.cuda.get_rng_state_all() if torch.cuda.is_initialized() else ())]
-    return [bytes(_memory.bytes_of(state.untyped_storage())) for state in states]
+    return [bytes(bytes_of(state.untyped_storage())) for state in states]
 
 
 def _set_torch_states(torch: Any, states: list[bytes]) -> None:

@@ -13,8 +13,8 @@ import pickle
 import time
 from typing import Any
 
-from raygo._objects._reducers import Call
 from raygo._objects._refs import ObjectRef
+from raygo._objects._steps import Call
 from raygo._protocol._dicts import DICTS
 from raygo._worker._state import _manifest, _rebuild, _unsaved
 from raygo._worker._state._activities import Activities
