@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -37,16 +36,12 @@ func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 	if s.mem.used-s.mem.retained+s.allocator.promised+n > s.cfg.Limit || !s.table.fits(j, n) {
 		return Extent{}, false
 	}
-	ext, ok := s.mem.takeWarm(j, uint64(n))
-	cold := !ok
-	if cold && s.mem.used+s.allocator.promised+n <= s.cfg.Limit {
-		ext, ok = s.mem.takeCold(j, uint64(n))
-	}
+	ext, g, ok := s.mem.take(j, uint64(n), s.cfg.Limit-s.mem.used-s.allocator.promised)
 	if !ok {
 		return Extent{}, false
 	}
 	s.table.commit(j, n)
-	return s.table.addWriting(j, id, size, ext, cold).extent(), true
+	return s.table.addWriting(j, id, size, ext, g).extent(), true
 }
 
 // Alloc makes room for an object, evicting others where needed. It waits behind the Allocs of its job that
@@ -57,29 +52,6 @@ func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Exte
 		return Extent{}, fmt.Errorf("allocate %d bytes for object %s: %w", size, id, err)
 	}
 	return e.extent(), nil
-}
-
-// Back allocates the pages of an unwritten object from this process. A cgroup is charged for the
-// pages that it touches first, and the store's memory must not be charged to the writer.
-func (s *Store) Back(id raygo.ObjectID) error {
-	s.mu.Lock()
-	var arena *os.File
-	var ext Extent
-	var mapped bool
-	if j := s.table.jobs[id.Job()]; j != nil {
-		if e := j.entries[id]; e != nil && e.state == Writing {
-			arena, ext = j.arena, e.ext
-			mapped = e.mapped
-		}
-	}
-	s.mu.Unlock()
-	if arena == nil {
-		return fmt.Errorf("object %s: %w", id, ErrNotFound)
-	}
-	if mapped { // the kernel takes such pages back when it must
-		return nil
-	}
-	return allocate(arena, ext)
 }
 
 // alloc finds room in memory, or else on disk. If the disk is full, memory may yet become free.

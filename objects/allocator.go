@@ -187,23 +187,21 @@ func (al *allocator) grant(c claim) bool {
 		close(c.alloc.done)
 		return true
 	}
-	ext, ok := al.mem.takeWarm(j, n)
-	cold := !ok
-	if cold && al.mem.used+int64(n) <= al.table.ceiling() {
-		ext, ok = al.mem.takeCold(j, n)
-	}
+	// The arena may grow by more than n only with memory that no other claim is promised.
+	free := al.table.ceiling() - al.mem.used
+	ext, g, ok := al.mem.take(j, n, min(free, max(int64(n), free-al.promised+int64(n))))
 	if !ok {
 		return false
 	}
 	al.promised -= int64(n)
 	if c.restore != nil {
-		c.restore.ext = ext
+		c.restore.ext, c.restore.growth = ext, g
 		c.restore.hold()
 		al.restores = append(al.restores, c.restore)
 		return true
 	}
 	w := c.alloc
-	w.got = al.table.addWriting(j, w.id, w.size, ext, cold)
+	w.got = al.table.addWriting(j, w.id, w.size, ext, g)
 	close(w.done)
 	return true
 }

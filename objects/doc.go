@@ -41,11 +41,10 @@
 // A request that is not admitted within a second, or never could be, turns to its job's overflow: a file
 // on the spill disk that processes map beside the arena. An object stays there until it is deleted.
 //
-// The fastest way to fill a range depends on its pages. If the writer has already mapped and
-// touched them, it should copy through that mapping. Otherwise pwrite is faster: 2.8 GB/s into
-// fresh pages and 5 GB/s into recycled ones, against 1.1 and 2.5 GB/s through a new mapping, which
-// faults on every page. The store itself maps recycled pages many at a time, and then
-// copies. fallocate does not help, because pages are still cleared at the first touch.
+// # Pages
+//
+// An arena grows by whole huge pages while the limit has room for that, and objects lie in them without gaps. The
+// store makes those pages before an object is written, for its own writes and in Prepare. Package shmem says why.
 //
 // # Drafts
 //

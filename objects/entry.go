@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"crypto/sha256"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -80,8 +81,8 @@ type entry struct {
 	damaged bool
 	// written marks a complete draft that is not sealed yet. It may be spilled.
 	written bool
-	// cold says that the pages of the object's first range were untouched when it was allocated.
-	cold bool
+	// growth is nil unless the arena has grown for ext.
+	growth *growth
 
 	manifest *Manifest     // nil until hashed
 	name     string        // the manifest's CID; empty until somebody asked for it
@@ -124,8 +125,12 @@ func (e *entry) readAt(p []byte, off int64) (int, error) {
 	return f.ReadAt(p, at+off)
 }
 
-// writeAt writes into the object's range. The entry is held.
+// writeAt writes into the object's range. Small pages that are new are left to pwrite, which need not clear them
+// first. The entry is held.
 func (e *entry) writeAt(p []byte, off int64) (int, error) {
+	if !e.mapped && e.makePages() && e.job.window.copy(e.job, e.ext.Offset+uint64(off), p) {
+		return len(p), nil
+	}
 	f, at := e.place()
 	return f.WriteAt(p, at+off)
 }
@@ -156,6 +161,11 @@ type job struct {
 	entries map[raygo.ObjectID]*entry
 	spill   *spillFile // takes the next spilled object; nil if none is open
 	busy    int        // uses of the arena by the store itself
+
+	// punches counts the holes that were begun in the arena. It changes only under punching, which is held for
+	// reading while a huge page is made that includes retained memory. That page would fill a hole unseen.
+	punches  atomic.Uint64
+	punching sync.RWMutex
 
 	// idle is the least retained memory that the job has had since the last trim. That much has gone unused
 	// for the whole period, so the next trim returns it to the system.

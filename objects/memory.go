@@ -16,23 +16,26 @@ type memory struct {
 	unmapped []unmapped
 }
 
-// takeWarm takes a range from the job's retained memory, whose pages have been touched already.
-func (m *memory) takeWarm(j *job, n uint64) (Extent, bool) {
-	ext, ok := j.ranges.takeWarm(n)
-	if ok {
-		m.retained -= int64(n)
-		j.idle = min(j.idle, j.ranges.warm.total)
+// take finds n bytes for an object. It prefers the job's retained memory, whose pages have been touched already.
+// Otherwise the arena grows, if n bytes more fit into room, and the growth is not nil.
+func (m *memory) take(j *job, n uint64, room int64) (ext Extent, g *growth, ok bool) {
+	ext, ok = j.ranges.takeWarm(n)
+	if !ok {
+		if int64(n) > room {
+			return Extent{}, nil, false
+		}
+		cold, ok := j.ranges.grow(n, uint64(room))
+		if !ok {
+			return Extent{}, nil, false
+		}
+		m.used += int64(cold.Size)
+		m.retained += int64(cold.Size)
+		g = &growth{Extent: cold, punches: j.punches.Load()}
+		ext, _ = j.ranges.takeWarm(n)
 	}
-	return ext, ok
-}
-
-// takeCold takes a range of untouched pages, which adds to the memory in use.
-func (m *memory) takeCold(j *job, n uint64) (Extent, bool) {
-	ext, ok := j.ranges.takeCold(n)
-	if ok {
-		m.used += int64(n)
-	}
-	return ext, ok
+	m.retained -= int64(n)
+	j.idle = min(j.idle, j.ranges.warm.total)
+	return ext, g, true
 }
 
 // free makes an object's range retained memory, or has its disk space freed.
@@ -44,7 +47,7 @@ func (m *memory) free(e *entry) {
 		e.job.ranges.free(e.ext)
 		m.retained += int64(e.ext.Size)
 	}
-	e.ext = Extent{}
+	e.ext, e.growth = Extent{}, nil
 }
 
 // takeToPunch takes up to n bytes of the job's retained memory, for the caller to return to the system by

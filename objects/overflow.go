@@ -163,7 +163,7 @@ func (s *Store) addMapped(id raygo.ObjectID, size uint64) (*entry, error) {
 	case j.entries[id] != nil:
 		return nil, existsError(j.entries[id])
 	}
-	e := &entry{id: id, job: j, size: size, cold: true}
+	e := &entry{id: id, job: j, size: size}
 	if size > s.cfg.ArenaSize || !e.takeMapped() {
 		return nil, fmt.Errorf("%w: a job may map %d bytes from it", ErrOutOfDisk, s.cfg.ArenaSize)
 	}

@@ -13,16 +13,18 @@ var pageSize = uint64(platform.PageSize())
 // Extent is a range of a job's arena.
 type Extent struct{ Offset, Size uint64 }
 
+func (e Extent) end() uint64 { return e.Offset + e.Size }
+
 // ranges hands out page-aligned ranges of one arena. It does no I/O and has no
 // lock. Every page is in one of three states: held; warm, that is free but
 // touched, so it costs memory and no page fault; or cold, which costs nothing.
 type ranges struct {
 	warm, cold freeSet
-	held       uint64 // bytes
+	size, held uint64 // bytes
 }
 
 func newRanges(size uint64) *ranges {
-	r := &ranges{warm: newFreeSet(), cold: newFreeSet()}
+	r := &ranges{size: size, warm: newFreeSet(), cold: newFreeSet()}
 	r.cold.add(Extent{0, size})
 	return r
 }
@@ -33,17 +35,28 @@ func roundUp(size uint64) uint64 {
 }
 
 // takeWarm holds n bytes whose pages have been touched.
-func (r *ranges) takeWarm(n uint64) (Extent, bool) { return r.take(&r.warm, n) }
-
-// takeCold holds n bytes whose pages have not been touched.
-func (r *ranges) takeCold(n uint64) (Extent, bool) { return r.take(&r.cold, n) }
-
-func (r *ranges) take(from *freeSet, n uint64) (Extent, bool) {
-	e, ok := from.take(n)
-	if ok {
-		r.held += n
-	}
+func (r *ranges) takeWarm(n uint64) (Extent, bool) {
+	e, ok := r.warm.take(n)
+	r.held += e.Size
 	return e, ok
+}
+
+// grow turns a cold range warm, so that takeWarm(n), which has failed, succeeds. It goes on to the end of a huge page
+// if that makes at most room bytes, which must be n at least. The next growth uses what is left of that page.
+func (r *ranges) grow(n, room uint64) (Extent, bool) {
+	cold := r.cold.find(n)
+	if cold == nil {
+		return Extent{}, false
+	}
+	if before := r.warm.byEnd[cold.Offset]; before != nil {
+		n -= before.Size
+	}
+	if whole := roundUpToHuge(cold.Offset+n) - cold.Offset; whole <= min(room, cold.Size) {
+		n = whole
+	}
+	e := r.cold.cut(cold, n)
+	r.warm.add(e)
+	return e, true
 }
 
 // takeWarmUpTo holds the largest warm range, or its first n bytes: for punching.
@@ -99,9 +112,18 @@ func binOf(size uint64) int {
 	return 2*top + int(pages>>(top-1)&1)
 }
 
-// take removes n bytes from a range that has as many: from the same bin if one
-// of its first ranges does, otherwise from the next larger bin.
+// take removes n bytes from a range that has as many.
 func (s *freeSet) take(n uint64) (Extent, bool) {
+	r := s.find(n)
+	if r == nil {
+		return Extent{}, false
+	}
+	return s.cut(r, n), true
+}
+
+// find returns a range of n bytes or more, or nil: from the same bin if one
+// of its first ranges is large enough, otherwise from the next larger bin.
+func (s *freeSet) find(n uint64) *freeRange {
 	bin := binOf(n)
 	r := s.bins[bin]
 	for range 16 {
@@ -116,10 +138,7 @@ func (s *freeSet) take(n uint64) (Extent, bool) {
 			r = s.searchAll(bin, n)
 		}
 	}
-	if r == nil {
-		return Extent{}, false
-	}
-	return s.cut(r, n), true
+	return r
 }
 
 // searchAll looks at every range of a bin: only when no larger bin has any.

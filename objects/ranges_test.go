@@ -37,7 +37,7 @@ func (m *model) longest(state byte) uint64 {
 
 func TestRangesNeverOverlap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		const pages = 200
+		const pages = 600
 		m := &model{page: make([]byte, pages)}
 		for i := range m.page {
 			m.page[i] = 'c'
@@ -70,8 +70,21 @@ func TestRangesNeverOverlap(t *testing.T) {
 			}
 		}
 		t.Repeat(map[string]func(*rapid.T){
-			"warm":  take('w', r.takeWarm),
-			"cold":  take('c', r.takeCold),
+			"warm": take('w', r.takeWarm),
+			"grow": func(t *rapid.T) {
+				n, spare := size.Draw(t, "size"), size.Draw(t, "spare")
+				if m.longest('w') >= n/pageSize {
+					t.Skip("no need to grow")
+				}
+				e, ok := r.grow(n, n+spare)
+				if ok != (m.longest('c') >= n/pageSize) || e.Size > n+spare {
+					t.Fatalf("grow for %d bytes and %d to spare: %v, %v", n, spare, e, ok)
+				}
+				m.mark(e, 'c', 'w', t)
+				if ok && m.longest('w') < n/pageSize {
+					t.Fatalf("no room for %d bytes after growing by %v", n, e)
+				}
+			},
 			"free":  give('w', r.free),
 			"punch": give('c', r.freePunched),
 			"part": func(t *rapid.T) {

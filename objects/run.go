@@ -172,7 +172,7 @@ func (s *Store) retainedRange(n uint64) (*job, Extent, bool) {
 
 // punch gives a range back that takeToPunch took.
 func (s *Store) punch(j *job, ext Extent) {
-	err := punch(j.arena, ext)
+	err := j.punchArena(ext)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mem.endPunch(j, ext, err == nil)

@@ -23,14 +23,14 @@ func TestOneJobCannotTakeAllRoom(t *testing.T) {
 		waiting <- err
 	}()
 	eventually(t, "the first job waits", func() bool { return s.Usage().Waiting == 1 })
-	had := s.Usage().Used
+	had := s.Usage().Used - s.Usage().Retained
 	if had < 50*mib {
 		t.Errorf("alone, a job may have only %d of %d bytes", had, 64*mib)
 	}
 	for n := 1; n < 3; n++ {
 		put(t, s, object(n, 1), make([]byte, mib)) // waits 20 s at most
 	}
-	if u := s.Usage(); u.Waiting != 1 || u.Used != had+2*mib {
+	if u := s.Usage(); u.Waiting != 1 || u.Used-u.Retained != had+2*mib {
 		t.Errorf("the first job went on without room of its own: %+v", u)
 	}
 	checkBooks(t, s)

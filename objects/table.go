@@ -155,8 +155,8 @@ func (t *table) resident(ids []raygo.ObjectID) (bytes int64) {
 
 // addWriting makes the entry of an object that is about to be written. The caller has already counted its
 // bytes in committed, and allocated its range. cold says that the pages of that range are untouched.
-func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, cold bool) *entry {
-	e := &entry{id: id, job: j, size: size, ext: ext, cold: cold}
+func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, g *growth) *entry {
+	e := &entry{id: id, job: j, size: size, ext: ext, growth: g}
 	t.add(e)
 	return e
 }

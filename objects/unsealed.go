@@ -10,19 +10,13 @@ import (
 	"github.com/raygo/raygo"
 )
 
-// WriteUnsealed writes into an unsealed object, like io.WriterAt. It copies into recycled pages
-// through a mapping. For fresh pages it uses pwrite, which saves clearing them.
+// WriteUnsealed writes into an unsealed object, like io.WriterAt.
 func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error) {
 	e, err := s.holdUnsealed(id, off, len(p))
 	if err != nil {
 		return 0, fmt.Errorf("write object %s: %w", id, err)
 	}
 	defer s.release(e)
-	if !e.cold {
-		if all := e.job.window.bytes(e.job, s.cfg.ArenaSize); all != nil {
-			return write(all, e.ext.Offset+uint64(off), p), nil
-		}
-	}
 	n, err := e.writeAt(p, off)
 	if err != nil {
 		return n, fmt.Errorf("write object %s: %w", id, err)

@@ -7,12 +7,11 @@ import (
 	"os"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"github.com/raygo/raygo/internal/shmem"
 )
 
 // arena is a sparse memory file that a job's processes share with their peer. It holds every large
-// value. Writes go through windows that stay mapped, so reused memory costs no page faults. Reads
-// copy or map just one value.
+// value. A write or a read maps only the one value, if anything.
 type arena struct {
 	// open is held for reading while file is used, so that close waits for that. It guards over.
 	open sync.RWMutex
@@ -24,29 +23,7 @@ type arena struct {
 	size uint64 // bytes
 	// overflow is the file on disk in which offsets from size on lie, or nil.
 	overflow *os.File
-
-	mu sync.Mutex // guards windows and use
-	// windows has the mapped windows, by their offset divided by windowSize.
-	windows map[uint64]*window
-	// use counts the uses of windows. It is the clock by which the least recently used one is
-	// found.
-	use uint64
 }
-
-// window is a part of the arena, of up to windowSize bytes, that is mapped for writing.
-type window struct {
-	mem []byte
-	// users counts the writes in progress. The window may be unmapped only at 0.
-	users int
-	// used is the value of arena.use when the window was last used.
-	used    uint64
-	written pages
-}
-
-const (
-	windowSize = 256 << 20
-	maxWindows = 64
-)
 
 // stored is the location of a value in the arena.
 type stored struct {
@@ -55,7 +32,7 @@ type stored struct {
 }
 
 func newArena(file, overflow *os.File, size uint64) *arena {
-	return &arena{file: file, overflow: overflow, size: size, windows: map[uint64]*window{}}
+	return &arena{file: file, overflow: overflow, size: size}
 }
 
 // onDisk reports whether an offset lies in the overflow.
@@ -102,7 +79,7 @@ func (a *arena) read(st *stored, into []byte) error {
 		return err
 	}
 	file, at := a.place(st.offset)
-	if _, err := file.ReadAt(into, int64(at)); err != nil && !errors.Is(err, io.EOF) {
+	if err := shmem.Read(file, at, into); err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("read the arena: %w", err)
 	}
 	return nil
@@ -119,74 +96,10 @@ func (a *arena) write(offset uint64, src []byte) error {
 		_, err := a.overflow.WriteAt(src, int64(offset-a.size))
 		return err
 	}
-	for len(src) > 0 {
-		n := min(uint64(len(src)), windowSize-offset%windowSize)
-		w, warm, err := a.window(offset, n)
-		if err != nil {
-			return err
-		}
-		if warm {
-			copy(w.mem[offset%windowSize:], src[:n])
-		} else {
-			err = a.writeFile(offset, src[:n])
-		}
-		a.done(w)
-		if err != nil {
-			return err
-		}
-		src = src[n:]
-		offset += n
+	if err := shmem.Write(a.file, offset, src); err != nil {
+		return fmt.Errorf("write the arena: %w", err)
 	}
 	return nil
-}
-
-// window maps the window that contains a range, for writing. If there are too many windows, it
-// unmaps the least recently used one. warm reports whether the whole range was written before.
-func (a *arena) window(offset, size uint64) (_ *window, warm bool, err error) {
-	n := offset / windowSize
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.use++
-	w := a.windows[n]
-	if w == nil {
-		a.trim()
-		length := min(windowSize, a.size-n*windowSize)
-		mem, err := unix.Mmap(int(a.file.Fd()), int64(n*windowSize), int(length), unix.PROT_READ|unix.PROT_WRITE,
-			unix.MAP_SHARED)
-		if err != nil {
-			return nil, false, fmt.Errorf("map the arena for writing: %w", err)
-		}
-		w = &window{mem: mem}
-		a.windows[n] = w
-	}
-	w.users++
-	w.used = a.use
-	return w, w.written.wrote(offset%windowSize, size), nil
-}
-
-// done ends a use of w that the method window began.
-func (a *arena) done(w *window) {
-	a.mu.Lock()
-	w.users--
-	a.mu.Unlock()
-}
-
-// trim unmaps the least recently used idle window, if there are maxWindows. a.mu is held.
-func (a *arena) trim() {
-	if len(a.windows) < maxWindows {
-		return
-	}
-	var oldest uint64
-	var found *window
-	for n, w := range a.windows {
-		if w.users == 0 && (found == nil || w.used < found.used) {
-			oldest, found = n, w
-		}
-	}
-	if found != nil {
-		_ = unix.Munmap(found.mem)
-		delete(a.windows, oldest)
-	}
 }
 
 // close releases the arena. Later uses fail with why.
@@ -194,12 +107,6 @@ func (a *arena) close(why error) {
 	a.open.Lock()
 	defer a.open.Unlock()
 	a.over = why
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for n, w := range a.windows {
-		_ = unix.Munmap(w.mem)
-		delete(a.windows, n)
-	}
 	if a.file != nil {
 		_ = a.file.Close()
 	}

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/shmem"
 )
 
 // mapping is a stored value in the program's address space. The program may keep a slice of it for too long. So
@@ -58,16 +59,23 @@ func (a *arena) mapValue(id shared.ObjectID, st *stored, how access) *mapping {
 	if how == readOnly || addresses.used+st.size > addressLimit/2 {
 		address = addresses.revoked[key]
 	}
+	file, at := a.place(st.offset)
 	switch {
 	case address != nil:
 		flags |= unix.MAP_FIXED
 		delete(addresses.revoked, key)
 	case addresses.used+st.size > addressLimit:
 		return nil
+	case st.size >= shmem.HugePage:
+		m, err := shmem.Map(file, at, st.size, protection, flags)
+		if err != nil {
+			return nil
+		}
+		addresses.used += st.size + shmem.HugePage
+		return &mapping{mappingKey: key, bytes: m.Bytes}
 	default:
 		addresses.used += st.size
 	}
-	file, at := a.place(st.offset)
 	address, err := unix.MmapPtr(int(file.Fd()), int64(at), address, uintptr(st.size), protection, flags)
 	if err != nil {
 		return nil

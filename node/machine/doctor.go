@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/shmem"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/launch"
 )
@@ -48,7 +49,7 @@ func DoctorFor(ctx context.Context, dirs ...string) []Finding {
 	report := launch.Probe(ctx)
 	out := slices.Concat([]Finding{cores(m), gpus(m)}, gpusLeftOut(m), []Finding{memory(m, err)}, r.lockedMemory())
 	if platform.IsLinux {
-		out = append(out, sharedMemory(), memfd(), r.hugePages(), r.cgroup2(), landlockFinding(report),
+		out = append(out, sharedMemory(), memfd(), hugePages(), r.cgroup2(), landlockFinding(report),
 			namespaces(report))
 	} else {
 		out = append(out, sparseFiles())
@@ -160,25 +161,17 @@ func tryArena() error {
 	return f.Close()
 }
 
-// hugePages checks whether shared memory can use transparent huge pages.
-func (r root) hugePages() Finding {
-	mode := chosen(r.read("sys/kernel/mm/transparent_hugepage/shmem_enabled"))
-	ok := mode == "always" || mode == "advise" || mode == "within_size" || mode == "force"
-	if mode == "" {
-		mode = "not in this kernel"
+// hugePages checks whether the object store can get huge pages.
+func hugePages() Finding {
+	f, err := platform.SharedFile("doctor", shmem.HugePage)
+	if err == nil {
+		err = errors.Join(shmem.MakeHuge(f, 0, shmem.HugePage), f.Close())
 	}
-	return Finding{
-		"huge pages",
-		ok, mode, advise(!ok, "first writes of large objects are up to 10 times faster with: "+
-			"echo advise > /sys/kernel/mm/transparent_hugepage/shmem_enabled (as root)"),
+	if err != nil {
+		return Finding{"huge pages", false, err.Error(), "large objects are faster with Linux 6.1 or later, unless " +
+			"/sys/kernel/mm/transparent_hugepage/shmem_enabled says deny"}
 	}
-}
-
-// chosen returns the word in brackets, by which a file in /sys marks the selected option: "always [never]".
-func chosen(s string) string {
-	_, s, _ = strings.Cut(s, "[")
-	s, _, _ = strings.Cut(s, "]")
-	return s
+	return Finding{"huge pages", true, "available", ""}
 }
 
 // cgroup2 says whether tasks are held to the memory that they ask for.

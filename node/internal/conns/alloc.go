@@ -39,14 +39,16 @@ func (p *Proc) alloc(b []byte) error {
 			t.Store.Written(last.draft) // results of a task are written one after another
 		}
 		p.part = id
-		if p.hasMemoryLimit() {
-			p.allocLater(id, r)
-		} else if x, ok := t.Store.TryAlloc(r.draft, size); ok {
-			p.allocated(id, r, x, nil)
-		} else {
+		x, ok := t.Store.TryAlloc(r.draft, size)
+		switch {
+		case !ok:
 			// Room is short. Only a held value that this one may equal is still worth its place.
 			t.endHolds(func(h *hold) bool { return h.proc != p || h.size != size })
-			p.allocLater(id, r)
+			p.allocLater(id, r, func(ctx context.Context) (objects.Extent, error) { return p.awaitRoom(ctx, id, r) })
+		case p.hasMemoryLimit() || t.Store.NeedsPages(r.draft):
+			p.allocLater(id, r, func(context.Context) (objects.Extent, error) { return x, nil })
+		default:
+			p.allocated(id, r, x, nil)
 		}
 	})
 	return nil
@@ -55,16 +57,20 @@ func (p *Proc) alloc(b []byte) error {
 // hasMemoryLimit reports whether the process is a worker with a memory limit.
 func (p *Proc) hasMemoryLimit() bool { return p.self != nil && p.self.HasMemoryLimit() }
 
-// allocLater allocates room in a goroutine, which may wait for memory, and then answers the process. The loop is held.
-func (p *Proc) allocLater(id raygo.ObjectID, r allocation) {
+// allocLater gets room and its pages in a goroutine, since both may take long, and then answers the process. The loop
+// is held.
+func (p *Proc) allocLater(id raygo.ObjectID, r allocation, room func(context.Context) (objects.Extent, error)) {
 	t := p.table
 	ctx, cancel := context.WithCancel(t.Loop.Context())
 	p.waiting[r.draft] = cancel
 	t.Loop.Go(func() {
 		defer cancel()
-		x, err := p.awaitRoom(ctx, id, r)
-		if err == nil && p.hasMemoryLimit() {
-			err = t.Store.Back(r.draft) // or it would count as the task's memory
+		x, err := room(ctx)
+		if err == nil {
+			err = t.Store.Prepare(r.draft, p.hasMemoryLimit())
+		}
+		if err != nil {
+			t.Store.Abort(r.draft)
 		}
 		t.Loop.Turn(func() {
 			delete(p.waiting, r.draft)

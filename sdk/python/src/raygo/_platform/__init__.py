@@ -24,13 +24,13 @@ if sys.platform == "darwin":
 else:
     from raygo._platform import _procfs as _kernel
 
-MAP_POPULATE = _side.MAP_POPULATE
 Poller = _side.Poller
 command_line_memory = _side.command_line_memory
 dump_stacks_on_input = _side.dump_stacks_on_input
 let_children_trace = _side.let_children_trace
 lock_ranges = _side.lock_ranges
 make_private = _side.make_private
+map_for_writing = _side.map_for_writing
 may_have_children = _side.may_have_children
 nameless_file = _side.nameless_file
 private_memory = _side.private_memory

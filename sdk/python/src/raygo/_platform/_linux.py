@@ -17,10 +17,10 @@ from collections.abc import Callable, Iterable
 from typing import IO, Any
 
 from raygo._platform import _native, _posix
-from raygo._platform._libc import libc, map_memory
+from raygo._platform._libc import MAP_FIXED, libc, map_memory
 
-MAP_POPULATE: int = mmap.MAP_POPULATE  # 0 where pages cannot be mapped in advance
-
+_MADV_DONTFORK = 10
+_MADV_POPULATE_READ = 22
 _MREMAP_TO = 3  # MREMAP_MAYMOVE | MREMAP_FIXED
 _DUMP_SIGNAL = signal.SIGRTMAX - 1
 _F_SETOWN_EX = 15
@@ -58,6 +58,20 @@ def make_private(address: int, size: int) -> None:
     ctypes.memmove(copy, address, size)
     length = ctypes.c_size_t(size)
     libc.mremap(ctypes.c_void_p(copy), length, length, _MREMAP_TO, ctypes.c_void_p(address))
+
+
+def map_for_writing(address: int, size: int, fd: int, offset: int) -> bool:
+    """Map a range of a memory file over reserved addresses, with all its pages. Return False if that fails.
+
+    It fails where a first touch would end in SIGBUS, and before Linux 5.14. The range becomes writable only once no
+    fork can inherit it. Populating for reading maps many pages at once, and those of a memory file are writable too.
+    """
+    return bool(
+        libc.mmap(address, size, mmap.PROT_READ, mmap.MAP_SHARED | MAP_FIXED, fd, offset) == address
+        and libc.madvise(address, size, _MADV_DONTFORK) == 0
+        and libc.mprotect(address, size, mmap.PROT_READ | mmap.PROT_WRITE) == 0
+        and libc.madvise(address, size, _MADV_POPULATE_READ) == 0
+    )
 
 
 def lock_ranges(fd: int, ranges: Iterable[tuple[int, int]]) -> Callable[[], object] | None:

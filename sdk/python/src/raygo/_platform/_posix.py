@@ -14,11 +14,8 @@ from collections.abc import Callable, Iterable
 from typing import IO
 
 from raygo._platform import _native
-from raygo._platform._libc import map_memory
+from raygo._platform._libc import MAP_FIXED, map_memory
 
-MAP_POPULATE = 0
-
-_MAP_FIXED = 0x10
 _SOCKET_BUFFER = 256 << 10
 
 
@@ -78,7 +75,12 @@ def make_private(address: int, size: int) -> None:
     with nameless_file("raygo-value") as file:
         file.write((ctypes.c_ubyte * size).from_address(address))
         file.flush()
-        map_memory(size, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_PRIVATE | _MAP_FIXED, file.fileno(), 0, address)
+        map_memory(size, mmap.PROT_READ | mmap.PROT_WRITE, mmap.MAP_PRIVATE | MAP_FIXED, file.fileno(), 0, address)
+
+
+def map_for_writing(address: int, size: int, fd: int, offset: int) -> bool:
+    """Refuse, since the file is on a disk here, and a full one would end a write through a mapping in SIGBUS."""
+    return False
 
 
 def lock_ranges(fd: int, ranges: Iterable[tuple[int, int]]) -> Callable[[], object] | None:

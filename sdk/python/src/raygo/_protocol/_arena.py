@@ -15,15 +15,14 @@ from collections.abc import Callable, Iterable
 from typing import NamedTuple
 
 from raygo import _platform
-from raygo._platform._libc import libc, map_memory
+from raygo._platform._libc import libc, map_aligned
+from raygo._protocol import _fill
 from raygo._protocol._locks import RLock
 from raygo._protocol._wire import Extent
 
 ALIGNMENT = 64
 _MAX_VIEWS = 20_000  # Linux allows a process 65,530 mappings
 _MAX_SPARE = 8  # mappings without a view; their page tables take 2 MiB for each GiB
-_STEP = 64 << 20  # bytes of one copy, during which no other thread runs
-_MAX_IO = 1 << 30  # bytes of one system call; macOS refuses 2 GiB, and Linux stops there
 _WRITABLE = mmap.PROT_READ | mmap.PROT_WRITE
 
 
@@ -77,21 +76,16 @@ class Arena:
         self._copies: set[int] = set()
         # Ends this process's share of the locks for a child. Only a thread that holds `_mapping` uses it.
         self._unlock: Callable[[], object] | None = None
-        # The addresses of unused mappings that are kept for reuse, by offset, size and protection, oldest first.
+        # The addresses of unused mappings that are kept for reuse, by offset and size, oldest first.
         # Finalizers change it without a lock, so each change must be one atomic operation.
-        self._spare: dict[tuple[int, int, int], int] = {}
+        self._spare: dict[tuple[int, int], int] = {}
 
     def write(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
         """Fill an extent with parts, one after another."""
-        if extent.size >= _STEP and _platform.MAP_POPULATE and not self._on_disk(extent) and self._has_pages(extent):
-            self._copy(extent, parts)
-            return
-        fd, offset = self._place(extent)
-        for part in parts:
-            rest = memoryview(part)
-            while rest:
-                written = os.pwrite(fd, rest[:_MAX_IO], offset)  # new pages need no fault and no clearing this way
-                rest, offset = rest[written:], offset + written
+        if self._on_disk(extent):  # not through a mapping, where a failing disk would be a signal
+            _fill.write_file(*self._place(extent), parts)
+        else:
+            _fill.write_memory(self._fd, extent.offset, extent.size, parts)
 
     def _on_disk(self, extent: Extent) -> bool:
         return self._overflow is not None and extent.offset >= self._overflow.base
@@ -102,33 +96,12 @@ class Arena:
             return self._overflow.fd, extent.offset - self._overflow.base
         return self._fd, extent.offset
 
-    def _has_pages(self, extent: Extent) -> bool:
-        """Guess by its middle whether an extent is memory that an earlier value has used."""
-        middle = extent.offset + extent.size // 2
-        try:
-            return os.lseek(self._fd, middle, os.SEEK_DATA) == middle
-        except OSError:  # there is no data from there on
-            return False
-
-    def _copy(self, extent: Extent, parts: Iterable[bytes | memoryview]) -> None:
-        """Write through a mapping, which is twice as fast as pwrite once its pages are mapped."""
-        address = self._take(extent, _WRITABLE, _platform.MAP_POPULATE)
-        try:
-            room = memoryview(_Memory.from_address(address)).cast("B")[: extent.size]
-            for part in parts:
-                for start in range(0, len(part), _STEP):
-                    piece = memoryview(part)[start : start + _STEP]
-                    room[: len(piece)] = piece
-                    room = room[len(piece) :]
-        finally:
-            self._put_back(extent, _WRITABLE, address)
-
     def read(self, extent: Extent) -> memoryview:
         """Return an aligned, read-only copy of a value."""
         copy = aligned(extent.size)
         fd, offset = self._place(extent)
-        for start in range(0, extent.size, _MAX_IO):
-            piece = copy[start : start + _MAX_IO]
+        for start in range(0, extent.size, _fill.MAX_IO):
+            piece = copy[start : start + _fill.MAX_IO]
             if os.preadv(fd, [piece], offset + start) != len(piece):
                 raise OSError(f"read a value of {extent.size} bytes: the store's file ends before it")
         return copy.toreadonly()
@@ -139,9 +112,9 @@ class Arena:
             memory = self._mapped(extent)
             if memory is None:
                 if shares_tensors():
-                    address = map_memory(extent.size, _WRITABLE, mmap.MAP_PRIVATE, *self._place(extent))
+                    address = map_aligned(extent.size, _WRITABLE, mmap.MAP_PRIVATE, *self._place(extent))
                 else:
-                    address = self._take(extent, mmap.PROT_READ)
+                    address = self._take(extent)
                 memory = _Memory.from_address(address)
                 self._views[extent.offset] = weakref.ref(memory)
                 self._sizes[address] = extent.size
@@ -229,16 +202,16 @@ class Arena:
             self._copies.discard(address)
             libc.munmap(address, extent.size)
         else:
-            self._put_back(extent, mmap.PROT_READ, address)
+            self._put_back(extent, address)
 
-    def _take(self, extent: Extent, protection: int, flags: int = 0) -> int:
-        """Return the address of a mapping of the extent: a spare one if there is one, or else a new one."""
-        spare = self._spare.pop((extent.offset, extent.size, protection), None)
-        return spare or map_memory(extent.size, protection, mmap.MAP_SHARED | flags, *self._place(extent))
+    def _take(self, extent: Extent) -> int:
+        """Return the address of a read-only mapping of the extent: a spare one if there is one, or else a new one."""
+        spare = self._spare.pop((extent.offset, extent.size), None)
+        return spare or map_aligned(extent.size, mmap.PROT_READ, mmap.MAP_SHARED, *self._place(extent))
 
-    def _put_back(self, extent: Extent, protection: int, address: int) -> None:
+    def _put_back(self, extent: Extent, address: int) -> None:
         """Keep a mapping that is no longer used as a spare, or unmap it if there is an equal one."""
-        if self._spare.setdefault((extent.offset, extent.size, protection), address) != address:
+        if self._spare.setdefault((extent.offset, extent.size), address) != address:
             libc.munmap(address, extent.size)
         self._trim()
 
