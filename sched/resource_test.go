@@ -2,6 +2,7 @@ package sched
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,12 +45,14 @@ func TestConcurrency(t *testing.T) {
 			}
 			s.expect("at once", len(s.running), tt.want)
 			for range 30 {
-				for id := range s.running {
-					s.ok(id, "v")
-					break
+				running := slices.DeleteFunc(slices.Clone(s.order), func(id raygo.TaskID) bool {
+					return s.state(id) != raygo.Running // It has ended, or waits on its worker.
+				})
+				if len(running) > tt.want {
+					t.Fatalf("%d at once, want at most %d", len(running), tt.want)
 				}
-				if len(s.running) > tt.want {
-					t.Fatalf("%d at once, want at most %d", len(s.running), tt.want)
+				if len(running) > 0 {
+					s.ok(running[0], "v")
 				}
 			}
 			if tt.want > 0 {

@@ -39,7 +39,7 @@ func TestSentAhead(t *testing.T) {
 	s.ok(ts[0], "v")
 	s.expect("next", s.state(ts[1]), raygo.Running)
 	e := s.exec(ts[1])
-	s.tick(6 * time.Millisecond)
+	s.tick(21 * time.Millisecond) // more than twice what the last one took
 	s.expect("recall", len(find[*msg.Recall](s.all)), 1)
 	s.one(&msg.Returned{
 		Worker: e.Worker, Tasks: []msg.Mark{

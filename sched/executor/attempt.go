@@ -36,6 +36,9 @@ type attempt struct {
 	// stored are the arguments whose bytes must be fetched before the task can run.
 	stored []raygo.ObjectID
 
+	// weight is what its arguments cost while it waits on a worker: see aheadWeight.
+	weight uint64
+
 	// started is when the task began to run, in Unix nanoseconds, or 0 if it has not.
 	started int64
 
@@ -63,8 +66,10 @@ type attempt struct {
 	// hasArgs says that an actor's call only waits for earlier ones of its pipeline.
 	hasArgs bool
 
-	// held says that the attempt waits in its worker's queue for its owner's Proceed: see unlogged.go.
-	held bool
+	// held says that the attempt is in its worker's queue, and was not sent to the process: see unlogged.go.
+	// awaitsArgs says that it was sent ahead, and is held until its stored arguments are pinned.
+	held       bool
+	awaitsArgs bool
 
 	// cancelled says that the attempt was told to stop. forced says that its worker is to be killed
 	// for that, once it is certain that this attempt is the one that runs: see killSoon.
@@ -105,9 +110,13 @@ func (a *attempt) admit() {
 		a.mark += uint32(j.x.privateAttempts)
 	}
 	a.ticket = ready.Ticket{Task: a, Depth: a.Depth, Since: j.x.step.Now.UnixNano()}
+	a.weight = inlineWeight * uint64(len(a.Args))
 	for i := range a.Values {
-		if v := &a.Values[i].Value; v.Kind == msg.Stored {
+		v := &a.Values[i].Value
+		a.weight += inlineWeight * uint64(len(v.Bytes))
+		if v.Kind == msg.Stored {
 			a.stored = append(a.stored, v.Store)
+			a.weight += v.Size
 		}
 	}
 	a.ticket.Reads = len(a.stored) > 0
@@ -143,6 +152,9 @@ func (w *worker) give(a *attempt) {
 		w.execute(a)
 		return
 	}
+	if len(w.queue) > 1 {
+		a.held, a.awaitsArgs = true, true
+	}
 	a.fetch()
 }
 
@@ -161,11 +173,16 @@ func (a *attempt) unpin() {
 
 // execute runs an attempt whose arguments are here, now or when its owner allows it.
 func (w *worker) execute(a *attempt) {
-	if w.mustHold(a) {
+	switch {
+	case a.awaitsArgs:
+		a.awaitsArgs = false
 		a.hold()
-		return
+		w.sendHeld()
+	case w.mustHold(a):
+		a.hold()
+	default:
+		w.dispatch(a)
 	}
-	w.dispatch(a)
 }
 
 // dispatch sends an attempt to the worker's process.
@@ -293,8 +310,12 @@ func (x *Executor) result(e *msg.Result) {
 	if e.Status != raygo.StatusNotStarted && w.queue[0] == a {
 		ran = a.ran(e.Run)
 		a.class.measure(ran)
+		if e.Status == raygo.StatusOK {
+			a.class.successes++
+		}
 		a.noteFootprint()
 		w.keepDevices(a)
+		w.spared = w.spared || w.killedFor != nil
 	}
 	w.detach(a)
 	switch {
@@ -384,7 +405,7 @@ func (a *attempt) release() {
 	}
 	cl.freeSlot(&a.slot)
 	a.unpin()
-	a.held = false
+	a.held, a.awaitsArgs = false, false
 	cl.job.running--
 	cl.active--
 	cl.x.resume = without(cl.x.resume, a)
@@ -403,6 +424,7 @@ func (a *attempt) giveBack() {
 	case a.guest && !a.class.isPrivate():
 		a.mark++
 		a.class.enqueue(a, true)
+		a.class.reportSlotsLater() // Its owner may have room for it elsewhere.
 	default:
 		a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
 	}

@@ -29,6 +29,7 @@ func (x *Executor) blocked(e *msg.Blocked) {
 		w.takeBack(w.queue[len(w.queue)-1])
 	}
 	w.block(e.InRoom)
+	a.class.hasBlocked = a.class.hasBlocked || !e.InRoom
 	w.paused = e.Paused || e.Ahead
 	if e.Ahead && a.lead != nil {
 		a.notePause()
@@ -45,10 +46,18 @@ func (x *Executor) blocked(e *msg.Blocked) {
 	}
 }
 
-// argsWait lends the CPU of a task whose arguments find no room in the object store yet.
+// argsWait lends the CPU of a task whose arguments find no room in the object store yet. If it was sent ahead, it
+// has no CPU, and goes back to its queue.
 func (x *Executor) argsWait(e *msg.ArgsWait) {
-	if a := x.fetching(e.Task, e.Award); a != nil && a.worker.state == busy {
-		a.worker.block(true)
+	a := x.fetching(e.Task, e.Award)
+	if a == nil || a.worker.state != busy {
+		return
+	}
+	w := a.worker
+	w.noAhead = true
+	w.takeBackHeld()
+	if w.queue[0] == a {
+		w.block(true)
 	}
 }
 

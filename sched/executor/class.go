@@ -84,6 +84,12 @@ type Class struct {
 	// aheadFrom is the value that runs must reach before tasks are sent ahead again: see printed.
 	aheadFrom int
 
+	// successes counts the runs that have succeeded.
+	successes int
+
+	// hasBlocked says that one of its tasks has waited for others.
+	hasBlocked bool
+
 	// pileTimed is true while the timer for reviewPile is set.
 	pileTimed bool
 

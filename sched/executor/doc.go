@@ -33,7 +33,7 @@
 //
 // An attempt takes a slot, gets a worker, has its stored arguments fetched, and runs (attempt.go).
 // While it waits for a value or for room in the object store it lends its CPU back, and keeps all
-// else (blocked.go, child.go). Very short tasks are sent to a worker several ahead, and are recalled if the
+// else (blocked.go, child.go). Short tasks are sent to a worker ahead, and are recalled if the
 // one in front turns out to be long (ahead.go). When memory runs short, the worker that uses most
 // beyond what it asked for is killed (memory.go), and fewer calls of its function run at once for as
 // long as they are large (footprint.go). Only so many calls of a function may be blocked (parents.go).

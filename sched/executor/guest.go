@@ -34,11 +34,7 @@ func (g guest) Turn() bool {
 }
 
 // SendAhead queues assigned tasks behind running ones.
-func (g guest) SendAhead() {
-	if g.queued() > 0 {
-		g.Class.SendAhead(&g.entry, g.backlog)
-	}
-}
+func (g guest) SendAhead() { g.Class.SendAhead(&g.entry, g.backlog) }
 
 // hasGuests reports whether the class's attempts come from anybody but an owner on this machine.
 func (cl *Class) hasGuests() bool { return !cl.job.local || cl.isPrivate() }

@@ -190,6 +190,9 @@ func (a *attempt) stop(force bool) {
 	case force && len(w.queue) == 1:
 		w.killToCancel()
 	default:
+		if force && w.queue[0] == a { // No task should begin in a process that may be killed next.
+			w.recall()
+		}
 		w.x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
 		a.forced = a.forced || force
 		a.killSoon()
@@ -205,7 +208,7 @@ func (a *attempt) killSoon() {
 }
 
 func (w *worker) killToCancel() {
-	w.cancelled = true
+	w.spared = true
 	w.stop(true)
 }
 

@@ -11,6 +11,7 @@ import (
 
 // An attempt whose Assigned.Unlogged is set gets its slot, its worker and its arguments like any other. Then it is
 // *held* in the worker's queue until its owner says Proceed. Those behind it are held too, to keep their order.
+// An attempt that is sent ahead is held in the same way until its stored arguments are pinned.
 //
 // Invariant: the held attempts are the last of a worker's queue, and the worker's process knows nothing of them.
 
@@ -30,16 +31,18 @@ func (w *worker) mustHold(a *attempt) bool {
 // hold keeps an attempt from its worker.
 func (a *attempt) hold() {
 	a.held, a.state = true, raygo.PendingArgsFetch
-	a.class.job.watchUnlogged()
+	if a.Unlogged {
+		a.class.job.watchUnlogged()
+	}
 }
 
-// sendHeld sends the worker its held attempts, up to the first that is still Unlogged.
+// sendHeld sends the worker its held attempts, up to the first that still waits for something.
 func (w *worker) sendHeld() {
 	for _, a := range w.queue {
 		if !a.held {
 			continue
 		}
-		if a.Unlogged || w.state == stopping {
+		if a.Unlogged || a.awaitsArgs || w.state == stopping {
 			return
 		}
 		a.held = false

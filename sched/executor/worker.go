@@ -92,8 +92,9 @@ type worker struct {
 	// awaitsStore says that it is blocked until there is room in the object store.
 	awaitsStore bool
 
-	// cancelled says that it is being killed to cancel a task.
-	cancelled bool
+	// spared says that it is being killed for a task that is cancelled or has ended meanwhile, so the next
+	// one is not to blame.
+	spared bool
 
 	// sawDrain says that it existed when the peer began to drain, so the same signal may end it:
 	// see preempted.
@@ -338,7 +339,7 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 			a.giveBack()
 		case a.over || a.cancelled:
 			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
-		case w.cancelled: // the task that was meant has ended just in time
+		case w.spared: // the task that was meant has ended just in time
 			a.giveBack()
 		case w.preempted(a, e):
 			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})

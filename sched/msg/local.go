@@ -52,11 +52,24 @@ type Backlog interface {
 	// Len is the number of tasks, and Next describes the first.
 	Len() int
 	Next() NextTask
-	// MayGoAhead reports whether the first may wait behind another one on a worker.
+	// MayGoAhead reports whether the first may wait behind another one on a worker. Its stored arguments
+	// must be on this machine.
 	MayGoAhead() bool
 	// Take gives the first task to this machine, and fills in a.
 	Take(a *Assigned)
 }
+
+// Mean run times, by which tasks are sent ahead to busy workers.
+const (
+	// TinyRun is the mean up to which tasks are sent ahead whenever they can be. The order of such tasks, and a
+	// wait behind a few of them, matter less than a round trip.
+	TinyRun = time.Millisecond
+	// ShortRun is the mean up to which they are sent ahead while every other slot has tasks left to take.
+	ShortRun = 20 * time.Millisecond
+)
+
+// StoreCrowded is the share of an object store from which it is about to spill.
+const StoreCrowded = 0.7
 
 // Mean is a moving average of how long the tasks of a class run, after one more took d. It jumps to
 // a much longer time at once, so that no more is sent ahead behind such tasks.

@@ -7,6 +7,7 @@ import (
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // These are the guesses and penalties of which an estimate is made: see Terms.
@@ -20,8 +21,6 @@ const (
 	// shunWeight is added to a bid of a peer that the class would rather leave alone. It outweighs what
 	// it costs to begin at another peer.
 	shunWeight = 2 * (guessProgram + guessStart)
-	// storeCrowded is the share of an object store from which it is about to spill.
-	storeCrowded = 0.7
 )
 
 // Terms are the parts of one estimate: how long a task would take at one peer.
@@ -152,7 +151,9 @@ func (cl *Class) wastesGPUs(p *peer) bool {
 func (cl *Class) packsGPUs() bool { return cl.opts.GPU > 0 && cl.opts.Actor != nil }
 
 // wouldSpill reports whether the class stores results, and a peer's store is crowded.
-func (cl *Class) wouldSpill(p *peer) bool { return p.stored > storeCrowded && cl.expectedSize() > 0 }
+func (cl *Class) wouldSpill(p *peer) bool {
+	return p.stored > msg.StoreCrowded && cl.expectedSize() > 0
+}
 
 // shuns reports whether the class would rather use other peers than this one, so that their bids are
 // worth a wait.

@@ -4,12 +4,13 @@ import (
 	"slices"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 // HasPenalty reports whether an owner may hold this machine's GPUs or its crowded store against a task, and prefer
 // another peer. stores says that the task's function has left results in a store.
 func (pl *Placer) HasPenalty(opts *raygo.Options, stores bool) bool {
-	if stores && pl.self.stored > storeCrowded {
+	if stores && pl.self.stored > msg.StoreCrowded {
 		return true
 	}
 	return opts.GPU == 0 && pl.self.hasGPUs && slices.ContainsFunc(pl.peerOrder, func(p *peer) bool {

@@ -74,7 +74,7 @@ func (cl *Class) nextAt(p *peer) *node {
 	st.prefetchOwn()
 	t := cl.pick(&st.local)
 	// Further loads would fill the store while the readers wait for the network.
-	isBehind := p.stored > storeCrowded || float64(st.lacking.len) > behindPerSlot*st.slots
+	isBehind := p.stored > msg.StoreCrowded || float64(st.lacking.len) > behindPerSlot*st.slots
 	if isBehind && st.arriving.len > 0 && (t == nil || !t.Reads && isPooled(t)) {
 		return st.arriving.first()
 	}

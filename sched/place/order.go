@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/sched/internal/ready"
+	"github.com/raygo/raygo/sched/msg"
 )
 
 const (
@@ -80,10 +81,10 @@ func (cl *Class) hasFewReaders(first *node) bool {
 
 // isUrgent reports whether a program waits for a task, or whether the job would end later if the task
 // waited for its turn.
-func (cl *Class) isUrgent(n *node) bool {
-	if n.awaited {
-		return true
-	}
+func (cl *Class) isUrgent(n *node) bool { return n.awaited || cl.isCritical(n) }
+
+// isCritical reports whether a task begins a chain that takes about as long as all of the job's work.
+func (cl *Class) isCritical(n *node) bool {
 	work := float64(cl.plan.work) + float64(cl.queue.Len())*float64(cl.expectedRun())
 	return n.order != unsurveyed && float64(n.path) >= criticalShare*work/cl.clusterSlots()
 }
@@ -144,11 +145,11 @@ func (cl *Class) callGoesFirst(call *ready.Ticket, n *node) bool {
 // storeIsCrowded reports whether the store is crowded at the task's site, or at all peers that have room.
 func (cl *Class) storeIsCrowded(n *node) bool {
 	if n.site != nil {
-		return n.site.peer.stored > storeCrowded
+		return n.site.peer.stored > msg.StoreCrowded
 	}
-	crowded := cl.atHome() && cl.pl.self.stored > storeCrowded
+	crowded := cl.atHome() && cl.pl.self.stored > msg.StoreCrowded
 	for _, to := range cl.open {
-		if to.peer.stored <= storeCrowded {
+		if to.peer.stored <= msg.StoreCrowded {
 			return false
 		}
 		crowded = true

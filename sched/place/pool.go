@@ -52,6 +52,9 @@ type pool struct {
 	starts   int
 	oldestAt time.Time
 
+	// criticalAt is when a task of a critical chain was last given to a peer.
+	criticalAt time.Time
+
 	// paused has the sources that wait for their readers to catch up. They count in waiting, and have no site.
 	paused []*pausedLoads
 }

@@ -64,7 +64,23 @@ func (cl *Class) MayGoAhead() bool {
 	s := &cl.opts.Strategy
 	choosy := s.Kind == raygo.StrategySpread || s.Prefer != ""
 	t := cl.nextHere()
-	return (!choosy || !cl.Shared()) && t != nil && !t.Reads && cl.classOf(t) == cl && !cl.owner.Lost(t)
+	if choosy && cl.Shared() || t == nil || cl.classOf(t) != cl || cl.owner.Lost(t) {
+		return false
+	}
+	cl.pl.inputsOf = nil
+	return cl.inputs(t).missingAt(&cl.pl.self) == 0 && (cl.mean <= msg.TinyRun || cl.mayBindEarly(t))
+}
+
+// mayBindEarly reports whether a task may get its worker a whole run before it can begin. No other peer must run out of
+// tasks meanwhile, and no chain that decides when the job ends must find its next slot taken.
+func (cl *Class) mayBindEarly(t *ready.Ticket) bool {
+	if (!isPooled(t) || nodeOf(t).site == nil) && cl.Shared() && float64(cl.unbound()) < cl.clusterSlots() {
+		return false
+	}
+	if isPooled(t) && cl.isCritical(nodeOf(t)) {
+		return false
+	}
+	return cl.pool == nil || cl.pl.step.Now.Sub(cl.pool.criticalAt) > 2*msg.ShortRun
 }
 
 // Take awards the next task to this machine.
@@ -128,6 +144,9 @@ func (cl *Class) rebuildIfLost(t *ready.Ticket) bool {
 // award gives a ready task to a peer, which may be this one.
 func (cl *Class) award(t *ready.Ticket, to *target, a *msg.Assigned) {
 	p, wasPooled := to.peer, isPooled(t)
+	if wasPooled && cl.isCritical(nodeOf(t)) {
+		cl.pool.criticalAt = cl.pl.step.Now
+	}
 	cl.dequeue(t)
 	cl.rerank()
 	cl.endWait()

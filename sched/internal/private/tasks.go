@@ -177,7 +177,18 @@ func (cl *class) Next() msg.NextTask {
 	return msg.NextTask{}
 }
 
-func (cl *class) MayGoAhead() bool { return true }
+func (cl *class) MayGoAhead() bool {
+	head := cl.queue.Head()
+	if !head.Reads {
+		return true
+	}
+	for o := range cl.t.state.Task(callOf(head).id()).Arguments {
+		if o.Value.Kind == msg.Stored && !o.IsAt(cl.t.self) {
+			return false
+		}
+	}
+	return true
+}
 
 func (cl *class) Take(a *msg.Assigned) {
 	c := callOf(cl.queue.Head())

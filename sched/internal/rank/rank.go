@@ -116,6 +116,9 @@ func (e *Entry) Outranks(other *Entry) bool {
 	return e.Share.user == other.Share.user && e.Share.priority > other.Share.priority
 }
 
+// Wants reports whether the entry waits for any of these resources of this machine.
+func (e *Entry) Wants(uses uint64) bool { return e.need.Uses&uses != 0 }
+
 // HasFewerPlaces reports whether an entry goes before another of its job because fewer peers can run it.
 func (e *Entry) HasFewerPlaces(other *Entry) bool {
 	return e.Share == other.Share && e.Priority == other.Priority && e.need.Excluded > other.need.Excluded
