@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -83,10 +84,18 @@ func SeesOwnProcesses() bool {
 	return shown == strconv.Itoa(os.Getpid())
 }
 
+// loadavg is a descriptor that stays open, or -1. A worker reads it after nearly every task.
+var loadavg = sync.OnceValue(func() int {
+	fd, _ := unix.Open(proc+"/loadavg", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	return fd
+})
+
 // Now returns this moment.
 func Now() Moment {
 	now := SinceBoot()
-	load, _ := os.ReadFile(proc + "/loadavg") // its last field is the newest process ID
+	var buf [128]byte
+	n, _ := unix.Pread(loadavg(), buf[:], 0)
+	load := buf[:max(n, 0)] // its last field is the newest process ID
 	last, _ := strconv.Atoi(string(bytes.TrimSpace(load[bytes.LastIndexByte(load, ' ')+1:])))
 	return Moment{time: int64(now / clockTick), lastPID: last}
 }

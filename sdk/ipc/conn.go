@@ -164,7 +164,7 @@ func (n *Conn) next() (Type, []byte, bool, error) {
 // one, and the garbage collector frees them if none comes.
 var largeBuffers sync.Pool
 
-// maxKeptBuffer is the largest read buffer that a connection keeps between frames.
+// maxKeptBuffer is the largest buffer that a connection keeps between frames.
 const maxKeptBuffer = 1 << 20
 
 // grownBuffer returns a read buffer of at least size bytes, for a frame of need bytes.
@@ -304,7 +304,7 @@ func (n *Conn) flushLocked() {
 			n.spare, n.out = n.out[:0], rest
 			n.wake()
 			return
-		case cap(batch) <= 1<<20:
+		case cap(batch) <= maxKeptBuffer:
 			n.spare = batch[:0]
 		}
 	}
@@ -341,7 +341,7 @@ func (n *Conn) writeLoop() {
 		for len(n.out) > 0 && !n.writing && n.err == nil {
 			n.writing = true
 			batch := n.out
-			n.out, n.away = nil, len(batch)
+			n.out, n.spare, n.away = n.spare[:0], nil, len(batch)
 			n.mu.Unlock()
 			sent, err := n.c.Write(batch)
 			n.mu.Lock()
@@ -349,6 +349,8 @@ func (n *Conn) writeLoop() {
 			n.writing, n.away = false, 0
 			if err != nil {
 				n.fail(err)
+			} else if cap(n.spare) < cap(batch) && cap(batch) <= maxKeptBuffer {
+				n.spare = batch[:0]
 			}
 			n.more.Broadcast()
 		}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import time
 
@@ -15,10 +16,19 @@ _TICK = 10**9 // os.sysconf("SC_CLK_TCK")
 _CLOCK_BOOTTIME = 7
 
 
+@functools.cache
+def _loadavg() -> int:
+    """Return a descriptor that stays open. A worker reads it after nearly every task."""
+    return os.open(f"{_ROOT}/loadavg", os.O_RDONLY)
+
+
 def now() -> Moment:
     """Return this moment."""
-    fields = _read("loadavg").split()
-    return Moment(time.clock_gettime_ns(_CLOCK_BOOTTIME) // _TICK, int(fields[-1]) if fields else 0)
+    try:
+        last_pid = int(os.pread(_loadavg(), 128, 0).rpartition(b" ")[2])
+    except (OSError, ValueError):  # there is no such file, or a task has closed the descriptor
+        last_pid = 0
+    return Moment(time.clock_gettime_ns(_CLOCK_BOOTTIME) // _TICK, last_pid)
 
 
 def processes() -> list[Process]:
