@@ -93,6 +93,10 @@ func (w *worker) begin(frame []byte) *running {
 		delete(w.resume, e.Task)
 	}
 	w.s.mu.Unlock()
+	if r.actor == nil {
+		w.pipes.awaitEmpty()
+		w.s.conn.SetAuthor(r.id)
+	}
 	r.scope = scope{s: w.s, task: r}
 	switch {
 	case r.class == nil:
@@ -182,7 +186,11 @@ func (w *worker) ended(r *running, out *outbound) {
 		st.close()
 	}
 	var mark platform.Moment
-	marked := w.ownsCommands(r) && time.Since(r.start) > commandStart
+	ran := time.Since(r.start)
+	if r.actor == nil {
+		w.pipes.mayHaveOutput = ran >= quickestWrite
+	}
+	marked := w.ownsCommands(r) && ran > commandStart
 	if marked {
 		mark = platform.Now()
 	}

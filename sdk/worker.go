@@ -31,6 +31,7 @@ type worker struct {
 
 	tables tables
 	copies copyWatch
+	pipes  outputPipes
 
 	unsent atomic.Int32 // results since the last flushResults
 	late   *time.Timer  // calls flushResults if the task goroutine does not get to it in time
@@ -95,6 +96,7 @@ func (w *worker) serve() {
 	// The kernel sends this when the peer is gone, however it went. So does Slurm or systemd, to all.
 	term := make(chan os.Signal, 1)
 	signal.Notify(term, syscall.SIGTERM)
+	w.pipes.open()
 	go w.execute()
 	for range term {
 		if !w.peerDrains() {

@@ -161,6 +161,9 @@ type Spec struct {
 	// OutputPart, if set, gets the beginning of a line that is very long or has stood still for a second. Output
 	// then gets the rest, which may be empty. Without it, Output gets each part as a line.
 	OutputPart func(stderr bool, text []byte)
+	// BeforeOutput, if set, is called while bytes wait in a stream, before they are read. It may call endLine, which
+	// passes on the stream's unfinished line. For one stream, no two calls of it, Output or OutputPart overlap.
+	BeforeOutput func(stderr bool, endLine func())
 }
 
 // Exit says how a process ended.

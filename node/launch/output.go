@@ -31,9 +31,11 @@ type output struct {
 	each   func(stderr bool, line []byte)
 	// part is Spec.OutputPart, and may be nil.
 	part func(stderr bool, text []byte)
-	log  *logFile
-	tail tail
-	done chan struct{}
+	// before is Spec.BeforeOutput, and may be nil.
+	before func(stderr bool, endLine func())
+	log    *logFile
+	tail   tail
+	done   chan struct{}
 
 	mu    sync.Mutex  // guards all below; held from a read until its lines are passed on
 	buf   []byte      // the beginning of a line
@@ -106,6 +108,12 @@ func (o *output) unread(fd uintptr) int {
 func (o *output) readOnce(fd int) (n int, again, end bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.before != nil {
+		if !isReadable(fd) {
+			return 0, true, false
+		}
+		o.before(o.stderr, o.finishLine)
+	}
 	if len(o.buf) == cap(o.buf) {
 		o.buf = append(make([]byte, 0, min(max(2*cap(o.buf), 4<<10), o.longest(o.buf))), o.buf...)
 	}
@@ -129,6 +137,12 @@ func (o *output) readOnce(fd int) (n int, again, end bool) {
 		o.stale.Stop()
 	}
 	return n, false, false
+}
+
+// isReadable reports whether a pipe has bytes or has ended.
+func isReadable(fd int) bool {
+	ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+	return ready > 0 || err != nil
 }
 
 // lines passes on the whole lines of buf and returns what is left, moved to the
@@ -204,6 +218,11 @@ func (o *output) endStaleLine() {
 func (o *output) endLine() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.finishLine()
+}
+
+// finishLine is endLine with mu held.
+func (o *output) finishLine() {
 	o.buf = o.buf[:copy(o.buf, o.cut(o.buf))]
 	if o.open {
 		o.line(nil)

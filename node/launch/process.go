@@ -41,6 +41,7 @@ func newProcess(l *Launcher, box *sandbox, s *Spec, started *cell.Started, w *wi
 	p.out = newOutput(w.out, false, s.Output, base, ".out", l.log)
 	p.err = newOutput(w.err, true, s.Output, base, ".err", l.log)
 	p.out.part, p.err.part = s.OutputPart, s.OutputPart
+	p.out.before, p.err.before = s.BeforeOutput, s.BeforeOutput
 	return p
 }
 

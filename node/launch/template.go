@@ -91,6 +91,7 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker cell.Worker) error {
 	var spoke atomic.Bool
 	quiet := *s
+	quiet.BeforeOutput = nil
 	wait := sharedReadyWait
 	if !s.sharesModules() {
 		wait = readyWait

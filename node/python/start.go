@@ -50,6 +50,7 @@ func (box launchSandbox) start(ctx context.Context, c *Command) (*launch.Process
 // Run implements Sandbox.
 func (box launchSandbox) Run(ctx context.Context, c *Command) error {
 	box.spec.Memory, box.spec.Output, box.spec.OutputPart = 0, func(bool, []byte) {}, nil // these are meant for tasks
+	box.spec.BeforeOutput = nil
 	box.spec.Auxiliary = true
 	if box.spec.Own {
 		c = withPeersSettings(*c)

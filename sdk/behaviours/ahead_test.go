@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
@@ -60,6 +61,38 @@ var printNumber = raygo.Func1(printNumberFn)
 func printNumberFn(ctx context.Context, n int) (string, error) {
 	fmt.Println(n)
 	return raygo.Info(ctx).TaskID, nil
+}
+
+var printAtTimes = raygo.Func1(printAtTimesFn)
+
+// printAtTimesFn takes 2 ms. One call in a hundred prints as it begins and as it ends, and leaves that line unfinished.
+func printAtTimesFn(ctx context.Context, n int) (string, error) {
+	if n%100 == 99 {
+		fmt.Println("begins", n)
+		defer fmt.Print("ends ", n)
+	}
+	time.Sleep(2 * time.Millisecond)
+	return raygo.Info(ctx).TaskID, nil
+}
+
+// A task that was sent ahead begins before the peer has read the result of the last one. behaviour 225
+func TestLogsOfTasksThatWereSentAhead(t *testing.T) {
+	p := peertest.Start(t, node.Config{CPUs: 1})
+	ctx := p.Driver(raygo.LogToDriver(false))
+	refs := make([]raygo.Ref[string], 600)
+	for i := range refs {
+		refs[i] = printAtTimes.Remote(ctx, i)
+	}
+	ids, err := raygo.GetAll(ctx, refs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := 99; i < len(ids); i += 100 {
+		want := []string{fmt.Sprint("begins ", i), fmt.Sprint("ends ", i)}
+		if lines := p.Logs(t, ids[i]).Lines; !slices.Equal(lines, want) {
+			t.Errorf("the log of call %d is %q", i, lines)
+		}
+	}
 }
 
 // The peer files a line under the task that it believes to be running. behaviour 225

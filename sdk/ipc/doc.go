@@ -80,13 +80,18 @@
 // When a worker dies, the peer blames its first task without a Result. So a worker
 // must not begin a task while a crash could lose the last Result. It can send that
 // first. Or it can copy all that it has not sent to its spool, which saves a system
-// call for each task. A spool is a memory file of 64 KiB:
+// call for each task. A spool is the first 64 KiB of a memory file:
 //
 //	head   uint64 in the machine's byte order, written last and at once:
 //	       position<<16 | length
 //	bytes  length bytes of the worker's side of the connection, from that position on
 //
 // When the connection ends, the peer reads from the spool what it has not received.
+//
+// The next 20 bytes of that file are the author: the task under which the peer files the worker's output.
+// Before a task begins, the worker waits until its stdout and stderr pipes are empty, and then
+// writes the task's ID there. The peer reads the author while bytes are in a pipe, before it takes
+// them. Without an author, and in an actor, output is filed under the first task without a Result.
 //
 // A worker sends Blocked when its function waits in Get, in Wait, on a stream, or
 // more than a few milliseconds for an Alloc. It then drops every Execute that it has

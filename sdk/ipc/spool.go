@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -18,6 +19,8 @@ const (
 	spoolHead  = 8  // bytes of the head, one number at the start of the file
 	lengthBits = 16 // the head's low bits count the spooled bytes; the others say where in the stream they begin
 	spoolMost  = spoolSize - spoolHead
+	// authorSize is the size of the task ID that follows the spool in its file.
+	authorSize = len(raygo.TaskID{})
 )
 
 // OfferSpool makes a spool, which SendWelcome passes on. When the connection ends, Read goes on with
@@ -26,7 +29,7 @@ func (n *Conn) OfferSpool() error {
 	if n.sock == nil {
 		return nil
 	}
-	f, err := platform.SharedFile("spool", spoolSize)
+	f, err := platform.SharedFile("spool", int64(spoolSize+authorSize))
 	if err != nil {
 		return fmt.Errorf("make a spool: %w", err)
 	}
@@ -36,13 +39,32 @@ func (n *Conn) OfferSpool() error {
 
 // mapSpool takes the spool that came with the Welcome. Without one Keep is only slower.
 func (n *Conn) mapSpool(fd int) {
-	spool, err := unix.Mmap(fd, 0, spoolSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	spool, err := unix.Mmap(fd, 0, spoolSize+authorSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	_ = unix.Close(fd)
 	if err == nil {
 		n.mu.Lock()
 		n.spool = spool
 		n.mu.Unlock()
 	}
+}
+
+// SetAuthor tells the other side that output is of this task from now on. The pipes must be empty.
+func (n *Conn) SetAuthor(task raygo.TaskID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.spool != nil && n.err == nil {
+		copy(n.spool[spoolSize:], task[:])
+	}
+}
+
+// Author returns what the other side has last given to SetAuthor, or zero. It reports false if there is no spool,
+// or no longer. Any goroutine may call it.
+func (n *Conn) Author() (task raygo.TaskID, ok bool) {
+	if n.spoolFile == nil {
+		return task, false
+	}
+	_, err := n.spoolFile.ReadAt(task[:], spoolSize)
+	return task, err == nil
 }
 
 // Keep makes sure that the other side gets all frames so far, even if this process dies next. It

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -23,6 +24,47 @@ type openLines struct {
 	stdout, stderr bool
 	// inLog points to the one of these whose unfinished line is at the end of the log, or is nil.
 	inLog *bool
+}
+
+// authors has the tasks that have written a worker's latest output, as the worker says. The core cannot know: a task
+// that was sent ahead begins before the result of the last one is read.
+type authors struct {
+	// conn is nil until the worker has a spool.
+	conn atomic.Pointer[ipc.Conn]
+	// Only noteAuthor writes these, each for its stream, with openLines.mu held.
+	stdout, stderr raygo.TaskID
+}
+
+func (a *authors) of(stderr bool) *raygo.TaskID {
+	if stderr {
+		return &a.stderr
+	}
+	return &a.stdout
+}
+
+// noteAuthor learns whose bytes wait in a stream. A line that another task has left unfinished ends before them.
+func (w *worker) noteAuthor(stderr bool, endLine func()) {
+	conn := w.authors.conn.Load()
+	if conn == nil || w.actor.Load() != nil {
+		return
+	}
+	if task, ok := conn.Author(); ok && task != *w.authors.of(stderr) {
+		endLine()
+		w.lines.mu.Lock()
+		*w.authors.of(stderr) = task
+		w.lines.mu.Unlock()
+	}
+}
+
+// writerOf returns the task and the function under which a stream's output is filed. The loop and openLines.mu
+// are held.
+func (w *worker) writerOf(stderr bool) (task raygo.TaskID, function string) {
+	task, function, _ = w.pool.Loop.Core().RunsNow(w.id)
+	author := *w.authors.of(stderr)
+	if !task.IsZero() && !author.IsZero() && author.Job() == w.job.ID && w.actor.Load() == nil {
+		task = author
+	}
+	return task, function
 }
 
 // output takes a line of the worker, or the rest of one.
@@ -57,7 +99,7 @@ func (w *worker) takePiece(stderr bool, piece []byte, endsLine bool) (queued int
 	var source output.Worker
 	text := output.Text(piece)
 	pool.Loop.Turn(func() {
-		task, function, _ = pool.Loop.Core().RunsNow(w.id)
+		task, function = w.writerOf(stderr)
 		if task != w.lastPrinter {
 			w.lastPrinter = task
 			pool.Loop.Step(&msg.Printed{Worker: w.id})

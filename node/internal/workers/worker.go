@@ -79,7 +79,8 @@ type worker struct {
 	// probe asks the worker for its stacks, and relays its debugger. It is set with proc.
 	probe *probe.Worker
 
-	lines openLines
+	lines   openLines
+	authors authors
 
 	script atomic.Pointer[script] // nil unless it runs the program of a submitted job
 	actor  atomic.Pointer[actor]  // nil unless it is one
@@ -109,7 +110,7 @@ func (w *worker) start(env map[string]string) (process, *ipc.Conn, error) {
 		Trusted: pool.Isolation.trusts(w.job), Own: w.job.Own, Least: pool.Isolation.leastTier(w.job.Isolation),
 		Name:    fmt.Sprintf("worker-%d", w.id),
 		Cleanup: ipc.CleanupOf(w.job.Cleanup),
-		Output:  w.output, OutputPart: w.outputPart,
+		Output:  w.output, OutputPart: w.outputPart, BeforeOutput: w.noteAuthor,
 		Serve:  pool.childrenOf(w.job.ID),
 		JobDir: w.holdJobDir,
 	}
@@ -267,6 +268,7 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) (*probe.Worker, error) {
 		if err := conn.OfferSpool(); err != nil {
 			return nil, err
 		}
+		w.authors.conn.Store(conn)
 	}
 	inside, err := probe.New(conn, hello.Dumps, w.pool.Probes)
 	if err != nil {

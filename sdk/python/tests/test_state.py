@@ -1,6 +1,7 @@
 """raygo.util.state with Ray's signatures, and with answers that come in parts."""
 
 import os
+import time
 
 import pytest
 from waiting import eventually
@@ -38,6 +39,23 @@ def test_the_client_has_lists_rows_and_summaries():
     assert raygo.get(heads.remote()) == 1
     assert client.get(StateResource.NODES, peer, GetApiOptions()).state == "ALIVE"
     assert client.summary(SummaryResource.TASKS, options=SummaryApiOptions())["cluster"]["total_tasks"] > 0
+
+
+def test_output_is_filed_under_its_task_though_tasks_are_sent_ahead():
+    @raygo.remote
+    def print_at_times(n):
+        if n % 100 == 99:
+            os.write(1, b"begins %d\n" % n)
+        time.sleep(0.002)
+        if n % 100 == 99:
+            print("ends", n)
+
+    refs = [print_at_times.remote(n) for n in range(600)]
+    raygo.get(refs)
+    for n in range(99, len(refs), 100):
+        id = refs[n].task_id().hex()
+        eventually(lambda id=id: state.get_task(id))
+        assert list(state.get_log(task_id=id)) == [f"begins {n}\n", f"ends {n}\n"]
 
 
 def test_a_log_can_be_followed(tmp_path):

@@ -31,6 +31,7 @@ from raygo._protocol import _cbor, _hello, _wire
 from raygo._protocol._connection import Condition
 from raygo._protocol._wire import TASK_ID, U32
 from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _exit, _script, _stacks, _streams, _title
+from raygo._worker._author import Author
 from raygo._worker._baseline import Baseline
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
@@ -60,11 +61,14 @@ class Worker(FutureSession):
             {
                 _hello.ROLE: "worker",
                 _hello.PID: os.getpid(),
+                _hello.SPOOL: True,
                 _hello.DUMPS: True,
                 _hello.TELLS_LOADING: True,
                 _hello.INVENTORY: _imports.inventory(_runtime_env.inherited),
             },
         )
+        # The descriptors are those of the arena, the spool and the socket for dumps. A replay gives no spool.
+        self._author = Author(self.descriptors.pop(1)) if len(self.descriptors) > 2 else None
         self.functions = Functions()
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False
@@ -172,6 +176,8 @@ class Worker(FutureSession):
                 self._become_actor(task)
             else:
                 self._running = task
+        if self._author:
+            self._author.set(task.id)
         if task.cls.name is not self._title.name:
             self._title.set(task.cls.name)
         if not self._has_run:
