@@ -52,7 +52,7 @@ type concurrencyGroup struct {
 // and which has not imported the packages of another class.
 func (cl *Class) suits(w *worker) bool {
 	if cl.opts.Actor == nil {
-		return true
+		return w.calls == 0 || !cl.needsNewWorker()
 	}
 	imports := w.startedFor.opts.Env[raygo.ImportsVariable]
 	return w.calls == 0 && (imports == "" || imports == cl.opts.Env[raygo.ImportsVariable])

@@ -73,10 +73,31 @@ func (x *Executor) stopOldest(n int, among func(*worker) bool) {
 	}
 }
 
-// freeDevices stops the parked workers that may fill the memory of a new worker's devices.
-func (x *Executor) freeDevices(devices workerDevices) {
-	if devices != nil {
-		x.stopOldest(len(x.order), func(w *worker) bool { return w.isParked() && w.devices.overlap(devices) })
+// needsNewWorker reports whether each task of the class is promised devices that no earlier task has filled.
+func (cl *Class) needsNewWorker() bool { return cl.opts.MaxCalls == 1 && len(cl.demand.devices) > 0 }
+
+// freeDevices evicts the workers that may fill the memory of a new worker's devices: the parked ones, and for a class
+// that needsNewWorker all idle ones without refs.
+func (cl *Class) freeDevices(devices workerDevices) {
+	if devices == nil {
+		return
+	}
+	x := cl.x
+	for _, w := range x.order {
+		if w.isIdle() && w.devices.overlap(devices) &&
+			(w.isParked() || cl.needsNewWorker() && !x.host.HoldsRefs(w.proc)) {
+			w.evicted = true
+			w.stop(false)
+		}
+	}
+}
+
+// beginWaiting lets the workers begin that have waited for an evicted one to end.
+func (x *Executor) beginWaiting() {
+	for _, w := range slices.Clone(x.order) { // An actor leaves the list as it begins.
+		if w.state == starting && w.proc != 0 {
+			w.endStart()
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"slices"
 	"time"
 
 	raygo "github.com/raygo/raygo"
@@ -75,6 +76,9 @@ type worker struct {
 	// for no limit.
 	calls    int
 	maxCalls int
+
+	// evicted says that it was stopped to free the memory of its devices: see freeDevices.
+	evicted bool
 
 	// lastSlot is what its last task has held, if the worker retires with devices: see keepDevices.
 	lastSlot reservation
@@ -223,7 +227,7 @@ func (x *Executor) hasManyStopping() bool {
 
 func (cl *Class) startWorker(devices workerDevices) *worker {
 	x, j, key := cl.x, cl.job, cl.pool(devices)
-	x.freeDevices(devices)
+	cl.freeDevices(devices)
 	x.lastWorker++
 	w := &worker{x: x, id: x.lastWorker, key: key, job: j, startedFor: cl, devices: devices}
 	x.workers[w.id] = w
@@ -247,6 +251,14 @@ func (x *Executor) workerStarted(e *msg.WorkerStarted) {
 	w.proc, w.pid = e.Proc, e.PID
 	x.byProc[w.proc] = w
 	w.startSucceeded()
+	w.endStart()
+}
+
+// endStart puts a worker that has connected to work, unless an evicted one still has the memory of its devices.
+func (w *worker) endStart() {
+	if slices.ContainsFunc(w.x.order, func(o *worker) bool { return o.evicted && o.devices.overlap(w.devices) }) {
+		return
+	}
 	if a := w.bound; a != nil {
 		w.bound = nil
 		w.give(a)
@@ -328,6 +340,10 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 		x.workerFailed(&msg.WorkerFailed{Worker: e.Worker, Reason: e.Reason})
 		return
 	}
+	if a := w.bound; a != nil {
+		a.unbind()
+		a.giveBack()
+	}
 	w.leaveClass()
 	queue := w.queue
 	w.queue, w.state = nil, stopping
@@ -351,6 +367,9 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 	}
 	x.host.Detach(w.proc)
 	w.forget()
+	if w.evicted {
+		x.beginWaiting()
+	}
 }
 
 // preempted reports whether a worker's death is put down to the signal that drains the peer, so that its

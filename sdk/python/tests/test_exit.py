@@ -67,6 +67,13 @@ def test_only_a_gpu_in_the_decorator_gives_each_call_a_new_worker():
         assert len({raygo.get(function.options(num_gpus=1).remote()) for _ in range(3)}) == workers
 
 
+def test_a_task_with_a_new_worker_begins_when_the_idle_one_on_its_gpu_has_ended(tmp_path):
+    raygo.init("local", num_cpus=2, num_gpus=1)
+    raygo.get(raygo.remote(num_gpus=1, max_calls=0)(_writer()).remote(tmp_path, 1))
+    raygo.get(raygo.remote(num_gpus=1)(lambda: None).remote())
+    assert _written(tmp_path) == WRITERS
+
+
 def test_a_gpu_goes_to_the_next_task_when_its_worker_has_ended(tmp_path):
     raygo.init("local", num_cpus=2, num_gpus=1)
     raygo.get(raygo.remote(num_gpus=1)(_writer()).remote(tmp_path, 1))
