@@ -187,11 +187,6 @@ func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, att
 	return c.exec.RunsNow(id)
 }
 
-// WaitingAt counts the tasks that were sent ahead to a worker, and says how long each is expected to run.
-func (c *Core) WaitingAt(id msg.WorkerID) (tasks int, mean time.Duration) {
-	return c.exec.WaitingAt(id)
-}
-
 // IsAheadOfReader reports whether a generator at this peer is making an item that its reader has not reached.
 func (c *Core) IsAheadOfReader(item raygo.ObjectID) bool {
 	j := c.liveJob(item.Job())

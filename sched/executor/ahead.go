@@ -108,15 +108,6 @@ func (w *worker) takesAhead() bool {
 	return !w.noAhead && w.state == busy && w.queue[0].state == raygo.Running && w.maxCalls == 0
 }
 
-// WaitingAt counts the tasks that were sent ahead to a worker, and says how long each is expected to run.
-func (x *Executor) WaitingAt(id msg.WorkerID) (tasks int, mean time.Duration) {
-	w := x.workers[id]
-	if w == nil || len(w.queue) < 2 || w.recalled || w.queue[len(w.queue)-1].held {
-		return 0, 0
-	}
-	return len(w.queue) - 1, w.queue[0].class.mean
-}
-
 // weightAhead is the weight of the tasks that wait on the worker.
 func (w *worker) weightAhead() (weight uint64) {
 	for _, a := range w.queue[1:] {

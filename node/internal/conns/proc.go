@@ -71,8 +71,6 @@ type Proc struct {
 	// probe asks a driver of a submitted program for its stacks, or is nil.
 	probe *probe.Worker
 
-	// resultsInARow is for gather.go. Only the reader uses it.
-	resultsInARow int
 	// undrained says that the batch has a result, and the worker's output was not read since. Only the reader uses it.
 	undrained bool
 	// unshown counts the lines of output that were dropped, and that the process was not told of. The loop guards it.
@@ -217,7 +215,6 @@ func (p *Proc) read() error {
 	for turns := 1; ; {
 		t, payload, err := p.conn.Read()
 		for n := 0; err == nil; n++ {
-			p.countResults(t, len(payload))
 			if t == ipc.TypeResult {
 				p.beforeResult()
 			}
@@ -245,7 +242,6 @@ func (p *Proc) read() error {
 		}
 		p.waitForOwner()
 		p.waitForJob()
-		p.gatherResults()
 		// A process that has died has no backlog, and is read to its end.
 		turns++
 		if turns%unreadCheckEvery == 0 && p.conn.Backlog() > unreadMost && !p.awaitReader(unreadMost) {
