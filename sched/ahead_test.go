@@ -91,6 +91,26 @@ func TestATaskThatWaitedBehindAKillForMemoryKeepsItsRetries(t *testing.T) {
 	s.expect("attempt", next.Attempt, uint32(0))
 }
 
+// It may have begun before the kill.
+func TestATaskWithoutRetriesBehindAKillForMemoryDoesNotRunAgain(t *testing.T) {
+	s := newSim(t, 1)
+	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	for range 8 {
+		s.ok(s.submit(cl), "v")
+	}
+	var ts []raygo.TaskID
+	for range 6 {
+		ts = append(ts, s.submit(cl))
+	}
+	s.ok(ts[0], "v")
+	s.expect("sent ahead", s.state(ts[2]), raygo.SubmittedToWorker)
+	worker := s.exec(ts[1]).Worker
+	s.c.Step(s.now, &msg.KillForMemory{Over: 1, Used: map[msg.WorkerID]int64{worker: 1 << 30}})
+	s.ok(ts[1], "v")
+	s.crash(worker, "killed")
+	s.failed(ts[2].Object(0), raygo.CodeOutOfMemory)
+}
+
 func TestATaskWithStoredArgumentsIsSentAheadOnceTheyArePinned(t *testing.T) {
 	s, ts := shortSim(t, 5, readsStored)
 	s.pinArguments(ts[0])

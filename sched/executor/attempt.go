@@ -315,7 +315,8 @@ func (x *Executor) result(e *msg.Result) {
 		}
 		a.noteFootprint()
 		w.keepDevices(a)
-		w.spared = w.spared || w.killedFor != nil
+		// The next task may have begun, and one without retries must not run twice.
+		w.spared = w.spared || w.killedFor != nil && a.class.opts.MaxRetries != 0
 	}
 	w.detach(a)
 	switch {
