@@ -33,6 +33,10 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 			s.alloced(&r)
 		}
 		return err
+	case ipc.TypeGranted:
+		ids, err := ipc.ParseIDs(p)
+		s.granted(ids)
+		return err
 	case ipc.TypeLimits:
 		l, err := ipc.ParseLimits(p)
 		if err == nil {

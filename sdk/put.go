@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -137,6 +138,19 @@ type allocWait struct {
 	w     waiter
 	value ipc.Value
 	fail  error
+	// isGranted says that the room is there, and the peer only makes its pages. That is the task's own work.
+	isGranted atomic.Bool
+}
+
+// granted notes that allocations have room.
+func (s *attachment) granted(ids []shared.ObjectID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range ids {
+		if a := s.allocs[id]; a != nil {
+			a.isGranted.Store(true)
+		}
+	}
 }
 
 // roomGrace is how long a task waits for room before it gives up its CPU. A shorter wait costs less
@@ -152,6 +166,9 @@ func (sc *scope) room(ctx context.Context, a *allocWait) error {
 	defer cancel()
 	if err := sc.s.await(moment, &a.w); err == nil || ctx.Err() != nil || sc.s.failure() != nil {
 		return err
+	}
+	if a.isGranted.Load() {
+		return sc.s.await(ctx, &a.w)
 	}
 	return sc.task.blocked(ctx, ipc.BlockRoom, &a.w)
 }

@@ -94,7 +94,7 @@
 // them. Without an author, and in an actor, output is filed under the first task without a Result.
 //
 // A worker sends Blocked when its function waits in Get, in Wait, on a stream, or
-// more than a few milliseconds for an Alloc. It then drops every Execute that it has
+// more than a few milliseconds for an Alloc that is not Granted. It then drops every Execute that it has
 // not begun, and any that arrive before Resume. The peer places those again. When
 // the wait is over, the worker sends Unblocked and waits for Resume.
 //

@@ -80,6 +80,7 @@ const (
 	TypeArgument Type = 54 // process: IDs, just one; its Put follows, and only makes an argument for one call
 	TypePart     Type = 55 // peer: bytes that begin the payload of the next frame of another type
 	TypeMemoNote Type = 56 // worker: MemoNote
+	TypeGranted  Type = 57 // peer: IDs, just one; its Alloc has room, and Alloced follows when that has pages
 )
 
 // ErrFrame is wrapped by every error about bytes that are not the protocol.

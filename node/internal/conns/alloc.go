@@ -46,6 +46,9 @@ func (p *Proc) alloc(b []byte) error {
 			t.endHolds(func(h *hold) bool { return h.proc != p || h.size != size })
 			p.allocLater(id, r, func(ctx context.Context) (objects.Extent, error) { return p.awaitRoom(ctx, id, r) })
 		case p.hasMemoryLimit() || t.Store.NeedsPages(r.draft):
+			if p.version == ipc.MaxVersion { // The SDK of a stored job does not know the frame.
+				p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeGranted, []raygo.ObjectID{id}) })
+			}
 			p.allocLater(id, r, func(context.Context) (objects.Extent, error) { return x, nil })
 		default:
 			p.allocated(id, r, x, nil)

@@ -18,7 +18,7 @@ from waiting import eventually
 import raygo
 from raygo import _platform
 from raygo._objects import _session
-from raygo._protocol import _fill
+from raygo._protocol import _fill, _wire
 
 MIB = 1 << 20
 needs_mappings = pytest.mark.linux("a list of mappings")
@@ -181,3 +181,12 @@ def test_the_store_stays_within_its_limit(no_session, has_huge_pages):
         eventually(lambda: store_file().st_blocks * 512 <= limit)
     for number, ref in kept.values():
         assert (raygo.get(ref) == number).all()
+
+
+@pytest.mark.linux("huge pages")
+def test_a_wait_for_new_pages_is_told_from_one_for_room(no_session, monkeypatch):
+    raygo.init("local", num_cpus=1, object_store_memory=128 * MIB)
+    handlers, granted = _session.current().handlers, []
+    monkeypatch.setitem(handlers, _wire.GRANTED, granted.append)
+    ref = raygo.put(np.ones(8 * MIB, np.uint8))
+    assert [payload[-_wire.OBJECT_ID :] for payload in granted] == [ref.binary()]

@@ -203,6 +203,7 @@ class Session(Connection, abc.ABC):
         self.carried: frozenset[bytes] = frozenset()  # the objects that an earlier session held
         # The pending requests for room in the store, by object ID. The peer's answer is appended to the list.
         self.rooms: dict[bytes, list[Value]] = {}
+        self.granted: set[bytes] = set()  # those of them that have room, for which the peer is making pages
         # The pending requests for the bytes of objects, which are answered in the same way.
         self._fetches: dict[bytes, list[Value]] = {}
         # What to call with the answer to such a request, by object ID.
@@ -231,6 +232,7 @@ class Session(Connection, abc.ABC):
 
         self.handlers |= {
             _wire.READY: self._on_ready,
+            _wire.GRANTED: lambda payload: self.granted.add(payload[-OBJECT_ID:]),
             _wire.ALLOCED: self._on_alloced,
             _wire.STREAM_STATE: self._on_stream_state,
             _wire.CANCELLED: lambda payload: self.cancels.get(payload[:4], []).append(payload[4]),
@@ -493,6 +495,7 @@ class Session(Connection, abc.ABC):
             self.rooms.pop(id).append(value)
         elif value[0] == STORED:
             self.send_later(_wire.id_frames(_wire.ABANDON, [id]))
+        self.granted.discard(id)
 
     def _on_stream_state(self, payload: bytes) -> None:
         if stream := self.streams.get(payload[:TASK_ID]):

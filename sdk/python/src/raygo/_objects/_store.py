@@ -101,7 +101,10 @@ def _store(session: Session, id: bytes, parts: list[bytes | memoryview], size: i
     answer = session.rooms[id] = []
     try:
         session.send(_wire.frame(_wire.ALLOC, id + _wire.U64.pack(size)))
-        if not session.until(answer.__len__, _LEND_CPU_AFTER):
+        session.until(answer.__len__, _LEND_CPU_AFTER)
+        if id in session.granted or answer:  # making the pages is the task's own work
+            session.until(answer.__len__)
+        else:
             gc.collect()  # arrays in cycles of garbage may be what fills the store
             session.block(answer.__len__, why=_wire.IN_ROOM)
         kind, _, payload = answer[0]
