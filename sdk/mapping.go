@@ -38,6 +38,8 @@ var addresses = struct {
 	// used counts the bytes of all mappings so far, revoked or not.
 	used    uint64
 	revoked map[mappingKey]unsafe.Pointer
+	// spare is reserved, and has not been part of a mapping.
+	spare []byte
 }{revoked: map[mappingKey]unsafe.Pointer{}}
 
 // mapValue maps a value. It returns nil if it cannot; a copy then works, or says what is wrong.
@@ -67,12 +69,11 @@ func (a *arena) mapValue(id shared.ObjectID, st *stored, how access) *mapping {
 	case addresses.used+st.size > addressLimit:
 		return nil
 	case st.size >= shmem.HugePage:
-		m, err := shmem.Map(file, at, st.size, protection, flags)
-		if err != nil {
+		flags |= unix.MAP_FIXED
+		address = alignedAddress(at, st.size)
+		if address == nil {
 			return nil
 		}
-		addresses.used += st.size + shmem.HugePage
-		return &mapping{mappingKey: key, bytes: m.Bytes}
 	default:
 		addresses.used += st.size
 	}
@@ -81,6 +82,26 @@ func (a *arena) mapValue(id shared.ObjectID, st *stored, how access) *mapping {
 		return nil
 	}
 	return &mapping{mappingKey: key, bytes: unsafe.Slice((*byte)(address), st.size)}
+}
+
+// alignedAddress returns new addresses for a value with huge pages, or nil. They come from blocks that grow with what
+// was used. The kernel leaves gaps between large reservations, so one for each value would take an entry in its table
+// of mappings for good. addresses is held.
+func alignedAddress(offset, size uint64) unsafe.Pointer {
+	const growth = 8 // A block has an eighth of what was used.
+	need := size + shmem.HugePage
+	if uint64(len(addresses.spare)) < need {
+		block, err := shmem.Reserve(max(need, addresses.used/growth))
+		if err != nil {
+			return nil
+		}
+		addresses.used += uint64(len(addresses.spare))
+		addresses.spare = block
+	}
+	start := shmem.Align(addresses.spare, offset)
+	addresses.used += need
+	addresses.spare = start[size:]
+	return unsafe.Pointer(unsafe.SliceData(start))
 }
 
 // revoke frees the mapping's memory, and makes every later access fault. It reports false if that was done before.

@@ -37,6 +37,21 @@ type Mapping struct {
 	reserved []byte
 }
 
+// Reserve takes addresses, which are inaccessible until something is mapped over them.
+func Reserve(size uint64) ([]byte, error) {
+	const flags = unix.MAP_PRIVATE | unix.MAP_ANON | unix.MAP_NORESERVE
+	start, err := unix.MmapPtr(-1, 0, nil, uintptr(size), unix.PROT_NONE, flags)
+	if err != nil {
+		return nil, fmt.Errorf("reserve addresses for %d bytes: %w", size, err)
+	}
+	return unsafe.Slice((*byte)(start), size), nil
+}
+
+// Align skips less than HugePage bytes of reserved addresses, to one that suits the huge pages of a file's offset.
+func Align(reserved []byte, offset uint64) []byte {
+	return reserved[(offset-uint64(uintptr(unsafe.Pointer(unsafe.SliceData(reserved)))))%HugePage:]
+}
+
 // Map is mmap at an address that suits huge pages. It takes HugePage bytes of address space more than size.
 func Map(f *os.File, offset, size uint64, protection, flags int) (Mapping, error) {
 	if size > math.MaxInt-HugePage {
@@ -46,13 +61,11 @@ func Map(f *os.File, offset, size uint64, protection, flags int) (Mapping, error
 	if err != nil {
 		return Mapping{}, err
 	}
-	const reserve = unix.MAP_PRIVATE | unix.MAP_ANON | unix.MAP_NORESERVE
-	start, err := unix.MmapPtr(-1, 0, nil, uintptr(size+HugePage), unix.PROT_NONE, reserve)
+	reserved, err := Reserve(size + HugePage)
 	if err != nil {
-		return Mapping{}, fmt.Errorf("reserve addresses for %d bytes: %w", size, err)
+		return Mapping{}, err
 	}
-	m := Mapping{reserved: unsafe.Slice((*byte)(start), size+HugePage)}
-	m.Bytes = m.reserved[(offset-uint64(uintptr(start)))%HugePage:][:size:size]
+	m := Mapping{Bytes: Align(reserved, offset)[:size:size], reserved: reserved}
 	closed := conn.Control(func(fd uintptr) {
 		at := unsafe.Pointer(unsafe.SliceData(m.Bytes))
 		_, err = unix.MmapPtr(int(fd), int64(offset), at, uintptr(size), protection, flags|unix.MAP_FIXED)
