@@ -75,6 +75,24 @@ func TestAHigherPriorityPassesWhatWasSentAhead(t *testing.T) {
 	s.expect("the urgent one", s.state(urgent), raygo.Running)
 }
 
+func TestAHigherPriorityThatAwaitsAWorkersStartIsNotPassed(t *testing.T) {
+	s := newSim(t, 2)
+	cl := s.define(opts())
+	for range 8 {
+		s.ok(s.submit(cl), "v")
+	}
+	crasher := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
+	s.held = true
+	s.crash(s.exec(crasher).Worker, "signal 11")
+	first := s.submit(cl)
+	urgent := s.submit(s.define(opts(func(o *raygo.Options) { o.Priority = 1 })))
+	for range 9 {
+		s.submit(cl)
+	}
+	s.ok(first, "v")
+	s.expect("the urgent one", s.state(urgent), raygo.Running)
+}
+
 func TestAForcedCancelRecallsWhatWaitsBehind(t *testing.T) {
 	s, ts := shortSim(t, 5)
 	s.cancel(1, ts[0], true, true)

@@ -63,7 +63,7 @@ func (cl *Class) SendAhead(entry *rank.Entry, from msg.Backlog) {
 			continue
 		}
 		weight := w.weightAhead()
-		if weight*2 > aheadWeight {
+		if weight*2 > aheadWeight || w.isWantedAbove(entry) {
 			continue
 		}
 		for len(w.queue) <= depth && weight < aheadWeight && cl.nextGoesAhead(from) {
@@ -106,6 +106,14 @@ func (cl *Class) isTrusted() bool { return cl.successes >= trustedRuns }
 // takesAhead reports whether more tasks may be queued behind the one that the worker runs.
 func (w *worker) takesAhead() bool {
 	return !w.noAhead && w.state == busy && w.queue[0].state == raygo.Running && w.maxCalls == 0
+}
+
+// isWantedAbove reports whether a task with a higher priority than the entry's waits for another worker's start, and
+// could run on this one. It gets this one only when its queue is empty: see next.
+func (w *worker) isWantedAbove(entry *rank.Entry) bool {
+	return slices.ContainsFunc(w.x.order, func(o *worker) bool {
+		return o.bound != nil && o.key == w.key && o.bound.class.entry.Outranks(entry) && o.bound.class.suits(w)
+	})
 }
 
 // weightAhead is the weight of the tasks that wait on the worker.
