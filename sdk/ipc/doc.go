@@ -93,6 +93,12 @@
 // writes the task's ID there. The peer reads the author while bytes are in a pipe, before it takes
 // them. Without an author, and in an actor, output is filed under the first task without a Result.
 //
+// Two uint64 in the machine's byte order follow, the worker's claim and the peer's. They are for a worker
+// that cannot always answer a Recall at once. Both sides number the Executes from 1, and touch the claims only
+// with a POSIX lock on the file. Before the worker begins or returns a task, it writes that one's number as its
+// claim. But it drops the task without a word if the peer's claim is as high. Once the worker's claim is
+// not 0, the peer may write the last number as its own, and so has all tasks after the worker's claim back.
+//
 // A worker sends Blocked when its function waits in Get, in Wait, on a stream, or
 // more than a few milliseconds for an Alloc that is not Granted. It then drops every Execute that it has
 // not begun, and any that arrive before Resume. The peer places those again. When

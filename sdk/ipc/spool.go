@@ -29,7 +29,7 @@ func (n *Conn) OfferSpool() error {
 	if n.sock == nil {
 		return nil
 	}
-	f, err := platform.SharedFile("spool", int64(spoolSize+authorSize))
+	f, err := platform.SharedFile("spool", spoolFileSize)
 	if err != nil {
 		return fmt.Errorf("make a spool: %w", err)
 	}
@@ -39,7 +39,7 @@ func (n *Conn) OfferSpool() error {
 
 // mapSpool takes the spool that came with the Welcome. Without one Keep is only slower.
 func (n *Conn) mapSpool(fd int) {
-	spool, err := unix.Mmap(fd, 0, spoolSize+authorSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	spool, err := unix.Mmap(fd, 0, int(spoolFileSize), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 	_ = unix.Close(fd)
 	if err == nil {
 		n.mu.Lock()

@@ -190,6 +190,7 @@ func (pool *Pool) Execute(e *msg.Execute) {
 			b = ipc.AppendStreamState(b, &ipc.StreamState{Task: e.Task, Produced: e.From})
 			b = ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.Taken)
 		}
+		w.executes.Add(ipc.Mark{Task: e.Task, Award: e.Award})
 		return ipc.AppendExecute(b, &x)
 	})
 }
@@ -226,8 +227,23 @@ func (pool *Pool) Credit(e *msg.Credit) {
 	pool.procOf(e.Worker).Send(func(b []byte) []byte { return ipc.AppendStreamMark(b, ipc.TypeCredit, e.Task, e.N) })
 }
 
-// Recall asks a worker to give back the tasks that it has not begun.
-func (pool *Pool) Recall(e *msg.Recall) { pool.procOf(e.Worker).Signal(ipc.TypeRecall) }
+// Recall takes back the tasks that a worker has not begun, or else asks the worker for them.
+func (pool *Pool) Recall(e *msg.Recall) {
+	w := pool.workers[e.Worker]
+	if w == nil {
+		return
+	}
+	marks, ok := w.executes.TakeBack(w.authors.conn.Load())
+	if !ok {
+		w.proc.Signal(ipc.TypeRecall)
+		return
+	}
+	returned := &msg.Returned{Worker: w.id}
+	for _, m := range marks {
+		returned.Tasks = append(returned.Tasks, msg.Mark{Task: m.Task, Award: m.Award})
+	}
+	pool.Loop.Later(returned)
+}
 
 // procOf returns a worker's process, or nil if it has gone or not registered yet.
 func (pool *Pool) procOf(id msg.WorkerID) *conns.Proc {

@@ -66,6 +66,8 @@ type worker struct {
 
 	sent map[msg.ClassID]bool // the classes that it knows
 
+	executes ipc.Executes // the tasks that it was sent
+
 	// stopAsked says that the peer wanted the worker to end, so its exit is not reported as a crash.
 	stopAsked bool
 

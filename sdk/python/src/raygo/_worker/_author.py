@@ -20,11 +20,10 @@ _POLL = 50e-6
 
 
 class Author:
-    """The task under which the peer files output. It takes over the descriptor of the worker's spool."""
+    """The task under which the peer files output."""
 
     def __init__(self, spool: int) -> None:
         self._shared = mmap.mmap(spool, _OFFSET + TASK_ID)
-        os.close(spool)
         self._pipes = [os.dup(fd) for fd in (1, 2) if _is_pipe(fd)]  # tasks may redirect the streams
 
     def set(self, task: bytes) -> None:

@@ -90,6 +90,7 @@ class Task(Attempt):
     """One attempt of a task. The main thread runs it, and the reader sets `cancelled`, `credit` and `sent`."""
 
     cls: Class
+    number = 0  # of its Execute frame among those of the connection, by which it is claimed
     # Whether an interrupt came during an import, and has to be raised again after it.
     interrupt_later = False
     # Whether a KeyboardInterrupt may be raised now, because `run` would catch it and put it into the Result.

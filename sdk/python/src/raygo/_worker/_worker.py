@@ -33,6 +33,7 @@ from raygo._protocol._wire import TASK_ID, U32
 from raygo._worker import _breakpoints, _commands, _deadlocks, _draining, _exit, _script, _stacks, _streams, _title
 from raygo._worker._author import Author
 from raygo._worker._baseline import Baseline
+from raygo._worker._claims import Claims
 from raygo._worker._functions import Functions
 from raygo._worker._task import RESULT, Class, Task
 
@@ -68,7 +69,9 @@ class Worker(FutureSession):
             },
         )
         # The descriptors are those of the arena, the spool and the socket for dumps. A replay gives no spool.
-        self._author = Author(self.descriptors.pop(1)) if len(self.descriptors) > 2 else None
+        spool = self.descriptors.pop(1) if len(self.descriptors) > 2 else None
+        self._author = None if spool is None else Author(spool)
+        self._claims = None if spool is None else Claims(spool)
         self.functions = Functions()
         self._baseline = Baseline({signal.SIGINT: self._on_sigint, signal.SIGTERM: self._on_sigterm})
         self._has_run = False
@@ -84,6 +87,7 @@ class Worker(FutureSession):
         self.known: dict[int, Class] = {}
         # The tasks that the peer has sent ahead, and that have not begun.
         self._queue: deque[Task] = deque()
+        self._executes = 0  # how many Execute frames have come
         # How far a generator had come whose Execute frame is about to arrive: its `sent` and `credit`, by task ID.
         self._resumed: dict[bytes, tuple[int, int]] = {}
         # The payloads of the Part frames that have come since the last Execute.
@@ -172,6 +176,8 @@ class Worker(FutureSession):
             if not self._queue:
                 return
             task = self._queue.popleft()
+            if not self._claim(task):
+                return
             if task.cls.constructs:
                 self._become_actor(task)
             else:
@@ -195,6 +201,10 @@ class Worker(FutureSession):
         self.send(result)
         if self.unsent:  # the socket is full
             self.until(lambda: not self.unsent)
+
+    def _claim(self, task: Task) -> bool:
+        """Take a queued task, to begin or to return it. Return False if the peer has taken it back."""
+        return self._claims is None or self._claims.claim(task.number)
 
     def _become_actor(self, constructor: Task) -> None:
         from raygo._worker._actor import Host  # workers of tasks start faster without it
@@ -280,6 +290,7 @@ class Worker(FutureSession):
 
     def _on_execute(self, payload: bytes) -> None:
         task = Task(self, self._whole(payload), self.known, self.functions)
+        task.number = self._executes = self._executes + 1
         self._resume(task)
         if self._cpu == _HELD:
             self._queue.append(task)
@@ -308,7 +319,8 @@ class Worker(FutureSession):
 
     def _on_recall(self, _payload: bytes) -> None:
         """Give the queued tasks back to the peer."""
-        self.send(_wire.frame(_wire.RETURNED, _wire.id_list([task.mark + b"\0" for task in self._queue])))
+        marks = [task.mark + b"\0" for task in self._queue if self._claim(task)]
+        self.send(_wire.frame(_wire.RETURNED, _wire.id_list(marks)))
         self._queue.clear()
 
     def _on_stream_state(self, payload: bytes) -> None:
