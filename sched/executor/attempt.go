@@ -1,7 +1,6 @@
 package executor
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -158,19 +157,6 @@ func (w *worker) give(a *attempt) {
 	a.fetch()
 }
 
-// fetch asks the peer to bring the attempt's stored arguments here, and to keep them until unpin.
-func (a *attempt) fetch() {
-	a.state, a.pinned = raygo.PendingArgsFetch, true
-	a.class.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
-}
-
-func (a *attempt) unpin() {
-	if a.pinned {
-		a.pinned = false
-		a.class.x.step.Emit(&msg.Unpin{Task: a.Task, Award: a.mark, Objects: a.stored})
-	}
-}
-
 // execute runs an attempt whose arguments are here, now or when its owner allows it.
 func (w *worker) execute(a *attempt) {
 	switch {
@@ -233,133 +219,12 @@ func (w *worker) watchDeadline() {
 	}
 }
 
-// onWorker finds the attempt that a worker speaks of; nil if the news is stale (law 2).
-func (x *Executor) onWorker(id msg.WorkerID, task raygo.TaskID, mark uint32) *attempt {
-	if w := x.workers[id]; w != nil {
-		for _, a := range w.queue {
-			if a.Task == task && a.mark == mark {
-				return a
-			}
-		}
-	}
-	return nil
-}
-
-// fetching finds the attempt that a Fetch was for; nil if the news is stale.
-func (x *Executor) fetching(task raygo.TaskID, mark uint32) *attempt {
-	if j := x.jobs[task.Job()]; j != nil {
-		if a := j.attempts[task]; a != nil && a.mark == mark && a.state == raygo.PendingArgsFetch {
-			return a
-		}
-	}
-	return nil
-}
-
-func (x *Executor) argsReady(e *msg.ArgsReady) {
-	switch a := x.fetching(e.Task, e.Award); {
-	case a == nil:
-	case a.worker.state != blocked:
-		a.worker.execute(a)
-	case !slices.Contains(x.resume, a):
-		x.resume = append(x.resume, a)
-	}
-}
-
-func (x *Executor) argsFailed(e *msg.ArgsFailed) {
-	a := x.fetching(e.Task, e.Award)
-	if a == nil {
-		return
-	}
-	w := a.worker
-	w.detach(a)
-	a.worker = nil
-	a.end(fetchFailure(e))
-	w.next()
-}
-
-func fetchFailure(e *msg.ArgsFailed) msg.TaskResult {
-	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be fetched"))
-	return msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied}
-}
-
-func (x *Executor) started(e *msg.Started) {
-	if a := x.onWorker(e.Worker, e.Task, e.Award); a != nil && a.worker.queue[0] == a {
-		a.started = x.step.Now.UnixNano()
-	}
-}
-
-func (x *Executor) yield(e *msg.Yield) {
-	a := x.onWorker(e.Worker, e.Task, e.Award)
-	if a == nil || a.over {
-		x.host.Discard(e.Task, []msg.Outcome{e.Outcome})
-		return
-	}
-	a.noteItem(&e.Outcome)
-	x.host.Send(a.class.job.id, e.Report(a.Award))
-}
-
-// result takes a worker's result of an attempt, reports it to the owner, and moves the worker on to
-// its next task. The values of an attempt that is unknown or cancelled are discarded.
-func (x *Executor) result(e *msg.Result) {
-	a := x.onWorker(e.Worker, e.Task, e.Award)
-	if a == nil {
-		x.host.Discard(e.Task, e.Outcomes)
-		return
-	}
-	w, ran := a.worker, e.Run
-	if e.Status != raygo.StatusNotStarted && w.queue[0] == a {
-		ran = a.ran(e.Run)
-		a.class.measure(ran)
-		if e.Status == raygo.StatusOK {
-			a.class.successes++
-		}
-		a.noteFootprint()
-		w.keepDevices(a)
-		// The next task may have begun, and one without retries must not run twice.
-		w.spared = w.spared || w.killedFor != nil && a.class.opts.MaxRetries != 0
-	}
-	w.detach(a)
-	switch {
-	case e.Status == raygo.StatusNotStarted:
-		a.giveBack()
-	case a.over || a.cancelled:
-		x.host.Discard(e.Task, e.Outcomes)
-		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
-	default:
-		r := msg.TaskResult{Status: ofWorker(e.Status), Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
-		r.Failure = a.class.noteHealth(e)
-		a.end(r)
-		a.recycle()
-	}
-	w.next()
-}
-
-// ofWorker is a status as a worker may give it. Only an executor says that a task was cancelled or died.
-func ofWorker(status raygo.Status) raygo.Status {
-	if status > raygo.StatusRetry {
-		return raygo.StatusFailed
-	}
-	return status
-}
-
 // recycle keeps the attempt's record for reuse. Nothing may point to it any more.
 func (a *attempt) recycle() {
 	if x := a.class.x; len(x.spare) < spareMost {
 		*a = attempt{}
 		x.spare = append(x.spare, a)
 	}
-}
-
-// ran is how long an attempt took. Results come in batches, so a worker's own figure is believed
-// where it is plausible, and the start is moved back to match it.
-func (a *attempt) ran(reported time.Duration) time.Duration {
-	now := a.class.x.step.Now
-	seen := time.Duration(now.UnixNano() - a.started)
-	if reported <= 0 || reported >= seen && seen >= recallAfter {
-		return seen
-	}
-	a.started = min(a.started, max(now.UnixNano()-int64(reported), a.worker.since.UnixNano()))
-	return reported
 }
 
 // detach takes an attempt off the worker. The next one is of the same class, and takes its slot.

@@ -31,7 +31,8 @@
 // A worker serves one job, environment and set of devices (worker.go). A job's first ordinary task
 // starts one worker for each CPU, because a task that waits for a start holds its CPU meanwhile.
 //
-// An attempt takes a slot, gets a worker, has its stored arguments fetched, and runs (attempt.go).
+// An attempt takes a slot and gets a worker (attempt.go), has its stored arguments fetched (arguments.go),
+// and runs until its worker sends a result (result.go).
 // While it waits for a value or for room in the object store it lends its CPU back, and keeps all
 // else (blocked.go, child.go). Short tasks are sent to a worker ahead, and are recalled if the
 // one in front turns out to be long (ahead.go). When memory runs short, the worker that uses most
