@@ -185,3 +185,62 @@ def test_an_unread_generator_stays_at_its_first_limits(tmp_path):
     for _ in range(20):
         raygo.get(raygo.remote(time.sleep).options(num_cpus=4).remote(0.01))  # needs the CPUs that it has lent
     assert len(list(tmp_path.iterdir())) == 65
+
+
+@pytest.mark.parametrize("num_returns", [1, 3])
+def test_a_loop_of_waits_gives_every_item_of_generators_and_refs_in_the_order_of_the_list(num_returns):
+    pending, got = [count.remote(n % 4) for n in range(60)], []
+    for rounds in itertools.count():
+        if not pending:
+            break
+        before = list(pending)
+        ready, pending = raygo.wait(pending, num_returns=min(num_returns, len(pending)))
+        assert ready == [item for item in before if item in ready]
+        assert pending == [item for item in before if item not in ready]
+        for item in ready:
+            if isinstance(item, raygo.ObjectRef):
+                got.append(raygo.get(item, timeout=0))
+            elif not item.is_finished():
+                assert item.next_ready()
+                pending += [item, next(item)]
+        if rounds % 25 == 0:
+            pending.reverse()
+    assert sorted(got) == sorted(item for n in range(60) for item in range(n % 4))
+
+
+def test_wait_checks_what_was_appended_to_generators_and_takes_a_list_twice():
+    streams = [count.remote(1) for _ in range(3)]
+    raygo.wait(streams, num_returns=3)
+    for extra, error in (streams[2], ValueError), (5, TypeError):
+        _, rest = raygo.wait(streams)
+        rest.append(extra)
+        with pytest.raises(error):
+            raygo.wait(rest)
+    _, rest = raygo.wait(streams)
+    assert raygo.wait(rest) == raygo.wait(rest) == ([streams[1]], [streams[2]])
+
+
+def test_wait_finds_a_generator_whose_news_came_before_thousands_of_others(tmp_path):
+    @raygo.remote
+    def late():
+        eventually((tmp_path / "go").exists)
+        yield
+
+    stream = late.remote()
+    _, rest = raygo.wait([stream], timeout=0)
+    (tmp_path / "go").touch()
+    raygo.get(stream.completed())
+    for _ in range(2500):
+        list(count.remote(0))
+    assert raygo.wait(rest, timeout=0) == ([stream], [])
+
+
+def test_a_loop_of_waits_does_not_look_at_every_generator_in_every_round(monkeypatch):
+    looks, is_ready = itertools.count(), raygo.ObjectRefGenerator._ready
+    monkeypatch.setattr(raygo.ObjectRefGenerator, "_ready", lambda self: next(looks) >= 0 and is_ready(self))
+    streams = [count.remote(3) for _ in range(1000)]
+    while streams:
+        [ready], streams = raygo.wait(streams)
+        if next(ready, None) is not None:
+            streams.append(ready)
+    assert next(looks) < 50 * 1000

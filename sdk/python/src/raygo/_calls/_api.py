@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from sys import getrefcount
 from typing import Any, TypeVar, overload
 
+from raygo._calls._readiness import Index, find_ready
 from raygo._objects import _reach, _session, _store, _values
-from raygo._objects._generators import ObjectRefGenerator, ask_for_first_items
+from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, stale
 from raygo._objects._session import Session
 from raygo._protocol import _wire
@@ -15,6 +17,7 @@ from raygo.exceptions import GetTimeoutError, NodeDiedError
 
 T = TypeVar("T")
 Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
+_Find = Callable[[int, bool], list[int]]  # `find_ready` for one list
 
 _MAX_REPLICAS = 1024
 
@@ -106,29 +109,43 @@ class _Rest(list[Any]):
     made from. If the caller has dropped that by the next round, `wait` fills it again, as `zip` does its tuple.
     """
 
-    __slots__ = ("before", "session", "taken")
-    # The session that the items were checked for. It is None once the list has been changed.
+    __slots__ = ("before", "lookup", "session", "taken")
+    # The session that the items were checked for. It is None once the list has been changed, and with generators.
     session: Session | None
     # The list of the previous round, or None. It equals this one, except for one more item at index `taken`.
     before: _Rest | None
     taken: int
+    # The index of a list with generators, which lacks the items that were appended since. The next round takes it over.
+    lookup: Index | None
 
     def __reduce__(self) -> tuple[Any, ...]:
         return list, (self.copy(),)
 
+    def take_index(self) -> Index | None:
+        """Return the list's index, if it has one, and forget it."""
+        try:
+            index, self.lookup = self.lookup, None
+        except AttributeError:
+            return None
+        return index
 
-def _forgetting(change: Callable[..., Any]) -> Callable[..., Any]:
+
+def _forgetting(change: Callable[..., Any], *, appends: bool) -> Callable[..., Any]:
     """Wrap a method that changes a list, so that a `_Rest` is checked anew after it."""
 
     def method(self: _Rest, *args: Any, **kwargs: Any) -> Any:
         self.session = self.before = None
+        if not appends:
+            self.lookup = None
         return change(self, *args, **kwargs)
 
     return method
 
 
-for _name in "append extend insert pop remove clear sort reverse __setitem__ __delitem__ __iadd__ __imul__".split():
-    setattr(_Rest, _name, _forgetting(getattr(list, _name)))
+for _name in "append extend __iadd__".split():
+    setattr(_Rest, _name, _forgetting(getattr(list, _name), appends=True))
+for _name in "insert pop remove clear sort reverse __setitem__ __delitem__ __imul__".split():
+    setattr(_Rest, _name, _forgetting(getattr(list, _name), appends=False))
 
 
 def _references_of_a_local() -> int:
@@ -188,15 +205,16 @@ def _wait(
         _pop(rest, given.taken)
     else:
         rest = _Rest(ray_waitables.copy())  # a plain list is much faster to read
-        rest.session = session if given or _prepare(session, rest, num_returns) else None
-        rest.before = None
-        if fetch_local and not given:
-            _find_ready(rest, size, fetch=True)  # sends for every value that is away, not only for the first
+        rest.session, rest.before = session, None
+        if not given and (index := _check(session, ray_waitables, rest, num_returns, fetch_local)):
+            found = _wait_for(session, rest, index, num_returns, timeout, fetch_local)
+            index.remove(found)
+            return _take(rest, found), rest
     first = rest[0]
     if num_returns == 1 and type(first) is ObjectRef and (value := first._entry.value) and value[1] < _wire.AWAY:
         at = 0
     else:
-        found = _wait_for(session, rest, num_returns, timeout, fetch_local)
+        found = _wait_for(session, rest, None, num_returns, timeout, fetch_local)
         if len(found) != 1:
             return _take(rest, found), rest
         at = found[0]
@@ -208,30 +226,55 @@ def _wait(
     return [_pop(rest, at)], rest
 
 
+def _check(session: Session, given: list[Any], rest: _Rest, count: int, fetch: bool) -> Index | None:
+    """Check `rest`, the copy of a list that is new or was changed. Return its index if it has generators."""
+    index = given.take_index() if type(given) is _Rest else None
+    new = rest[len(index) :] if index else rest
+    if index and index.session is session and _prepare(session, new, 0)[0] and not index.has_any(new):
+        rest.session, rest.lookup = None, index
+    else:
+        new = rest
+        is_current, has_generators = _prepare(session, rest, count)
+        index = Index(session) if has_generators else None
+        rest.session = session if is_current and not has_generators else None
+        rest.lookup = index if is_current else None
+    if index is not None:
+        index.extend(new)
+        new = [item for item in new if isinstance(item, ObjectRef)]
+    if fetch:
+        find_ready(new, len(new), fetch=True)  # sends for every value that is away, not only for the first
+    return index
+
+
 def _take(items: _Rest, found: list[int]) -> list[Any]:
-    """Take the items at these indexes out of the list."""
+    """Take the items at these positions out of the list."""
+    if len(found) <= 1:
+        return [_pop(items, i) for i in found]
     ready, taken = [items[i] for i in found], set(found)
     list.__setitem__(items, slice(None), [item for i, item in enumerate(items) if i not in taken])
     return ready
 
 
-def _wait_for(session: Session, items: list[Any], count: int, timeout: float | None, fetch: bool) -> list[int]:
-    """Wait for `count` ready items, and return their indexes."""
+def _wait_for(
+    session: Session, items: list[Any], index: Index | None, count: int, timeout: float | None, fetch: bool
+) -> list[int]:
+    """Wait for `count` ready items, and return their positions."""
+    find: _Find = partial(find_ready, items) if index is None else index.find
     arrivals = session.arrivals
-    found = _find_ready(items, count, fetch)
+    found = find(count, fetch)
     if len(found) < count:
-        if session.streams:
-            ask_for_first_items(items, count - len(found))
-        _await_ready(session, items, count, arrivals + count - len(found), timeout, fetch)
-        found = _find_ready(items, count, fetch)
-        if fetch and len(found) < count and _find_ready(items, count, False) != found:
+        if index is not None:
+            index.ask_for_first_items(count - len(found))
+        _await_ready(session, items, find, count, arrivals + count - len(found), timeout, fetch)
+        found = find(count, fetch)
+        if fetch and len(found) < count and find(count, False) != found:
             session.catch_up()  # bytes that a task has brought here meanwhile count, however short the timeout
-            found = _find_ready(items, count, fetch)
+            found = find(count, fetch)
     return found
 
 
-def _prepare(session: Session, items: list[Any], count: int) -> bool:
-    """Check what `wait` was given and ask the peer about it. Say whether all is of this session."""
+def _prepare(session: Session, items: list[Any], count: int) -> tuple[bool, bool]:
+    """Check items and ask the peer about them. Say whether all are of this session, and whether any is a generator."""
     entries = {item._entry for item in items if isinstance(item, ObjectRef)}
     generators = set()
     if len(entries) < len(items):
@@ -248,34 +291,23 @@ def _prepare(session: Session, items: list[Any], count: int) -> bool:
     if unasked := [entry for entry in odd if entry.session is session and entry.value is None]:
         session.ask(unasked)
         session.catch_up()
-    return not old
+    return not old, bool(generators)
 
 
-def _find_ready(items: list[Any], count: int, fetch: bool) -> list[int]:
-    """Return the indexes of up to `count` ready items. With `fetch`, a value on another machine is sent for instead."""
-    found = []
-    for i, item in enumerate(items):
-        if item._ready() if type(item) is ObjectRefGenerator else item._entry.value:
-            if fetch and type(item) is not ObjectRefGenerator and _wire.is_away(item._entry.value):
-                item._entry.session.bring(item._entry)
-                continue
-            found.append(i)
-            if len(found) == count:
-                break
-    return found
-
-
-def _await_ready(session: Session, items: list[Any], count: int, due: int, timeout: float | None, fetch: bool) -> None:
+def _await_ready(
+    session: Session, items: list[Any], find: _Find, count: int, due: int, timeout: float | None, fetch: bool
+) -> None:
     """Wait for `count` ready items. There cannot be as many before the session has `due` arrivals."""
 
     def enough() -> bool:
         nonlocal due
         if session.arrivals >= due:
-            due = session.arrivals + count - len(_find_ready(items, count, fetch))
+            due = session.arrivals + count - len(find(count, fetch))
         return session.arrivals >= due
 
     def needs() -> list[bytes]:
-        return [item.task_id().binary() for item in items if not _find_ready([item], 1, fetch=False)]
+        ready = set(find(count, False))
+        return [item.task_id().binary() for i, item in enumerate(items) if i not in ready]
 
     session.block(enough, timeout, _wire.IN_WAIT, needs if count == len(items) else None)
 

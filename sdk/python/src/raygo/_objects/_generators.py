@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import threading
 import weakref
-from collections.abc import Iterable
 from typing import Generic, NoReturn, TypeVar
 
 from raygo._objects import _reach
@@ -52,6 +51,7 @@ class ObjectRefGenerator(Generic[T]):
         self._task = task
         self._stream = session.streams[task] = Stream(session)
         self._call = Call(1)  # tracks whether the task's failure was read, so that it is shown if not
+        self._log_change()
 
     @property
     def _session(self) -> Session:
@@ -185,8 +185,14 @@ class ObjectRefGenerator(Generic[T]):
         """Tell the job's owner that the first item is awaited, so that the task may have an unread stream's CPU."""
         if self._may_be_queued():
             self._asked = True
+            self._log_change()
             first = [_wire.object_id(self._task, 0)]
             self._session.send_later(_wire.id_frames(_wire.BORROW, first) + _wire.id_frames(_wire.RELEASE, first))
+
+    def _log_change(self) -> None:
+        session = self._session
+        with session.lock:
+            session.stream_log.add(self._task)
 
     def _ready(self) -> bool:
         return self._stream.ended or self._has_next()
@@ -207,17 +213,3 @@ class ObjectRefGenerator(Generic[T]):
             stream.reader = threading.get_ident()
         session.send_soon(_wire.frame(_wire.STREAM_TAKEN, self._task + _wire.U32.pack(stream.taken)))
         return ref
-
-
-def ask_for_first_items(waitables: Iterable[object], lacking: int) -> None:
-    """See to it that as many generators are under way as a `wait` lacks ready items."""
-    pending = [item for item in waitables if type(item) is ObjectRefGenerator and not item._ready()]
-    queued = [generator for generator in pending if generator._may_be_queued()]
-    if not queued:
-        return
-    others = set(queued[0]._session.streams.values()) - {generator._stream for generator in pending}
-    if any(not stream.ended and not stream.of_method for stream in others):
-        lacking = len(pending)  # Other streams may have the CPUs, and any of these may be unable to start.
-    under_way = len(pending) - len(queued)
-    for generator in queued[: max(lacking - under_way, 0)]:
-        generator._ask_for_first()

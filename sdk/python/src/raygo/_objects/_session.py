@@ -16,6 +16,7 @@ from raygo._objects import _class_names, _logs
 from raygo._objects._attempt import Attempt, Resident
 from raygo._objects._deaths import Deaths
 from raygo._objects._stalls import Stalls
+from raygo._objects._stream_log import StreamLog
 from raygo._objects._unread import Call, Reporter
 from raygo._protocol import _cbor, _journal, _queries, _wire
 from raygo._protocol._arena import Arena, Overflow
@@ -199,6 +200,7 @@ class Session(Connection, abc.ABC):
         self.entries: dict[bytes, Entry] = {}
         # The generators that it consumes, by task ID.
         self.streams: dict[bytes, Stream] = {}
+        self.stream_log = StreamLog()
         self.classes = Classes(self)
         self.carried: frozenset[bytes] = frozenset()  # the objects that an earlier session held
         # The pending requests for room in the store, by object ID. The peer's answer is appended to the list.
@@ -506,6 +508,7 @@ class Session(Connection, abc.ABC):
                 if stream.resumed and stream.failure[1] == _wire.OBJECT_FREED:
                     stream.failure = _journal.lost_while_away(payload[:TASK_ID] + _wire.STREAM)
             stream.ended |= ending > 0
+            self.stream_log.add(payload[:TASK_ID])
             self.arrivals += 1
             end = payload[:TASK_ID] + _wire.COMPLETED
             if stream.ended and type(self.entries.get(end)) is Completion:
