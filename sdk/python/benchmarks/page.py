@@ -62,6 +62,7 @@ def commands(args: argparse.Namespace) -> dict[str, list[str]]:
         "transfers": script("transfers.py", both, "--only", "nodes", "spill", "data"),
         "growth": script("transfers.py", where_slow, "--only", "growth"),
         "calls": script("calls.py", both, *if_brief("--only", BRIEF_CALLS)),
+        "cores": script("cores.py", both),
         "hosts": script("hosts.py", where_slow),
         "links": script("links.py", where_slow),
         "libraries": script("libraries.py", both, *if_brief("--trials", "10", "--seconds", "2")),

@@ -30,6 +30,7 @@ PYTHON_EXAMPLES = ["quickstart.py", "bootstrap.py"]
 # For each script, its parts and whether it says `import ray`.
 SCRIPTS = {
     "calls": (["calls"], False),
+    "cores": (["tasks", "arrays"], True),
     "transfers": (["nodes", "spill"], True),
     "links": (["limited", "distant", "busy"], True),
     "hosts": (["3"], True),
@@ -141,14 +142,15 @@ def script(name: str, part: str, as_ray: bool, options: list[str]) -> Workload:
     return run
 
 
-def figure_of(script: str, case: str, amount: float, calls: int) -> Figure:
+def figure_of(script: str, case: str, amount: float, calls: float) -> Figure:
     """Read one of turns.Figures. In those of graphs.py, the second number is the bytes that were sent."""
     if case.startswith("memory of"):
         return Figure(amount / (1 << 20), "MiB")
     if case.startswith("traffic of"):
         return Figure(amount * 100, "%")
     if calls and script != "graphs":
-        return Figure(calls / amount, "/s", higher_is_better=True)
+        unit, scale = turns.unit_of_rate(case)
+        return Figure(scale * calls / amount, unit, higher_is_better=True)
     return Figure(amount, "s")
 
 

@@ -23,7 +23,8 @@ import textwrap
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 
-Figures = dict[str, tuple[float, int]]  # for each case, its seconds or bytes, and its calls if it is shown as a rate
+# For each case, its seconds or bytes, and what it has done if it is shown as a rate: calls, bytes or seconds of work.
+Figures = dict[str, tuple[float, float]]
 
 TITLES = {"raygo": "raygo", "raygo-without-sha": "without SHA", "ray": "Ray"}
 NO_SHA = "cpu.sha2=off" if platform.machine() == "aarch64" else "cpu.sha=off"  # for GODEBUG
@@ -146,17 +147,27 @@ def raise_loopback() -> None:
             fcntl.ioctl(sock, set_flags, request.pack(b"lo", flags | up))
 
 
-def figure(case: str, amounts: list[float], calls: int) -> str:
+def figure(case: str, amounts: list[float], calls: float) -> str:
     """Return what the turns of a case measured, as text: the median, the least and the most."""
     if case.startswith("memory of"):
         return spread([amount / (1 << 20) for amount in amounts], "MiB")
     if case.startswith("traffic of"):
         return spread([amount * 100 for amount in amounts], "%")
     if calls:
-        return spread([calls / amount for amount in amounts], "/s")
+        unit, scale = unit_of_rate(case)
+        return spread([scale * calls / amount for amount in amounts], unit)
     if min(amounts) >= 2:
         return spread(amounts, "s")
     return spread([amount * 1000 for amount in amounts], "ms")
+
+
+def unit_of_rate(case: str) -> tuple[str, float]:
+    """Return the unit of a case that is shown as a rate, and the factor that gives it."""
+    if "CPU use with" in case:
+        return "%", 100
+    if "bandwidth of" in case:
+        return "GB/s", 1e-9
+    return "/s", 1
 
 
 def spread(values: list[float], unit: str) -> str:
