@@ -60,7 +60,7 @@ func (j *jobHere) view() JobView {
 	v.Detached = j.own.Mode().IsDetached()
 	v.Paths = j.own.Paths()
 	v.Pending, v.Running = j.own.PrivateCalls()
-	v.Pending += s.Load.Calls
+	v.Pending += s.Unfinished()
 	for _, t := range s.Given() {
 		if !t.Serves {
 			v.Running++

@@ -196,10 +196,12 @@ func (c *Core) IsAheadOfReader(item raygo.ObjectID) bool {
 // Callers has one of the calls that a worker's actor runs for each process that made some.
 func (c *Core) Callers(id msg.WorkerID) []raygo.TaskID { return c.exec.Callers(id) }
 
-// ClassCount is how many unfinished tasks a class has.
+// ClassCount is how many unfinished tasks a class has, of those with the same Rerun and Keeper in their views.
 type ClassCount struct {
 	Class    msg.ClassID
 	Function string
+	Rerun    bool
+	Keeper   string
 
 	// States counts the tasks at this peer by their state, and Away those at other peers by peer.
 	States [raygo.Finished]int
@@ -213,25 +215,44 @@ type ClassCount struct {
 	Waiting [2]int
 }
 
-// Census counts the unfinished tasks of each class that has any. It does not look at those that wait,
-// of which there may be millions.
+// Census counts the unfinished tasks of each class that has any. Of those that wait, which may be
+// millions, it looks only at reruns.
 func (c *Core) Census(now time.Time) (all []ClassCount) {
-	at := map[msg.ClassID]int{}
-	count := func(id msg.ClassID) *ClassCount {
-		if _, ok := at[id]; !ok {
-			at[id], all = len(all), append(all, ClassCount{Class: id, Function: c.classes[id].spec.Function})
+	type kind struct {
+		class  msg.ClassID
+		rerun  bool
+		keeper string
+	}
+	at := map[kind]int{}
+	count := func(k kind) *ClassCount {
+		if _, ok := at[k]; !ok {
+			at[k], all = len(all), append(all, ClassCount{
+				Class: k.class, Function: c.classes[k.class].spec.Function, Rerun: k.rerun, Keeper: k.keeper,
+			})
 		}
-		return &all[at[id]]
+		return &all[at[k]]
 	}
 	for _, j := range c.sortedJobs() {
 		for i := 0; j.own != nil && i < len(j.classes); i++ {
 			if pending, ready := j.classes[i].own.Counts(); pending > 0 {
-				n := count(j.classes[i].spec.Class)
+				n := count(kind{class: j.classes[i].spec.Class})
 				n.States[raygo.PendingArgsAvail], n.States[raygo.PendingNodeAssignment] = pending-ready, ready
 			}
 		}
 		for v := range j.given {
-			count(v.Class).addGiven(v, now)
+			if !v.Foreign {
+				count(kind{class: v.Class}).States[raygo.PendingArgsAvail]-- // where it was counted at first
+			}
+			count(kind{v.Class, v.Rerun, v.Keeper}).addGiven(v, now)
+		}
+		if j.own == nil {
+			continue
+		}
+		for t := range j.own.State.Reruns() {
+			if v := j.own.View(t); t.At == "" {
+				count(kind{class: v.Class}).States[v.State]--
+				count(kind{class: v.Class, rerun: true}).States[v.State]++
+			}
 		}
 	}
 	for i := range all {
@@ -242,9 +263,6 @@ func (c *Core) Census(now time.Time) (all []ClassCount) {
 
 // addGiven counts a task that has a place.
 func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
-	if !v.Foreign {
-		n.States[raygo.PendingArgsAvail]-- // where it was counted at first
-	}
 	switch {
 	case v.Peer == "":
 		n.States[v.State]++

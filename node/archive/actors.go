@@ -9,10 +9,13 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// member is what a batch does not say of a class: the actor and the placement group that its tasks belong to.
+// member is what a batch does not say of a class: the actor and the placement group that its tasks belong to, and
+// the function behind their name.
 type member struct {
 	Actor raygo.TaskID `cbor:"1,keyasint,omitzero"`
 	Group raygo.TaskID `cbor:"2,keyasint,omitzero"`
+
+	Original string `cbor:"3,keyasint,omitempty"`
 }
 
 // withMembers puts the record of its members before a batch, unless all its tasks are ordinary.

@@ -55,11 +55,14 @@ type Attempt struct {
 	Created      int64
 	Started      int64
 	Ended        int64
+	// These are as in an ipc.TaskRow. Releases up to 0.7.0 have set neither.
+	Retried, Rerun bool
 }
 
 // Class is what tasks of one kind have in common.
 type Class struct {
-	Function  string
+	Function  string // or the name that the calls were given
+	Original  string // the function, if they were given a name
 	Resources map[string]float64
 	Actor     raygo.TaskID // that they create or call; zero for none
 	Group     raygo.TaskID // their placement group; zero for none

@@ -29,6 +29,8 @@ const (
 	sameParent
 	noParent
 	started
+	retried
+	rerun
 )
 
 // errBatch is wrapped by errors about a malformed batch.
@@ -70,7 +72,7 @@ func (w *writer) class(c *Class) uint64 {
 	if !ok {
 		n = uint64(len(w.classes))
 		w.classes[c] = n
-		w.members = append(w.members, member{Actor: c.Actor, Group: c.Group})
+		w.members = append(w.members, member{Actor: c.Actor, Group: c.Group, Original: c.Original})
 		w.b = append(w.b, itemClass)
 		w.text(c.Function)
 		w.uint(uint64(len(c.Resources)))
@@ -145,6 +147,12 @@ func (w *writer) attempt(a *Attempt) {
 	}
 	if a.Started != 0 {
 		flags |= started
+	}
+	if a.Retried {
+		flags |= retried
+	}
+	if a.Rerun {
+		flags |= rerun
 	}
 	b := append(w.b, itemAttempt, flags, byte(a.State))
 	if flags&sameSubmitter == 0 {
@@ -251,7 +259,7 @@ func (r *reader) text() string {
 func (r *reader) class() {
 	c := &Class{Function: r.text()}
 	if i := len(r.classes); i < len(r.members) {
-		c.Actor, c.Group = r.members[i].Actor, r.members[i].Group
+		c.Actor, c.Group, c.Original = r.members[i].Actor, r.members[i].Group, r.members[i].Original
 	}
 	n := r.uint()
 	if n > uint64(len(r.b)) {
@@ -281,7 +289,7 @@ func pick[T any](r *reader, all []T) (v T) {
 
 func (r *reader) attempt(job raygo.JobID) (a Attempt) {
 	l, flags := &r.last, r.byte()
-	a.State = raygo.TaskState(r.byte())
+	a.State, a.Retried, a.Rerun = raygo.TaskState(r.byte()), flags&retried != 0, flags&rerun != 0
 	if flags&sameSubmitter == 0 {
 		l.proc = raygo.ProcID(binary.BigEndian.Uint64(r.take(8)))
 	}

@@ -36,6 +36,9 @@ type Count struct {
 	Run  uint64 // that peer's incarnation at the time
 	Row  ipc.FunctionRow
 	Type string // of the tasks; "" in the archives of 0.1.0
+	// OfTasks says that Row counts each task once. Up to 0.7.0 its States had all attempts, and its Retries those
+	// that were not a task's first.
+	OfTasks bool
 }
 
 func (a *Files) running() string { return filepath.Join(a.dir, "running") }

@@ -49,7 +49,7 @@ func (s *server) routes(mux *http.ServeMux) {
 func asked(r *http.Request, op string) (*ipc.Query, error) {
 	q := &ipc.Query{Op: op, ID: r.PathValue("id")}
 	v := r.URL.Query()
-	q.Filters, q.Page = v["filter"], v.Get("page")
+	q.Filters, q.Page, q.Sort = v["filter"], v.Get("page"), v.Get("sort")
 	var err error
 	if q.Limit, err = number(v, "limit", maxRows); err != nil {
 		return nil, err

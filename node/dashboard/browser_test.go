@@ -109,25 +109,15 @@ func TestAReadersWay(t *testing.T) {
 	p.Wait(`document.querySelector("dialog[open]").innerText.includes("next and previous row")`)
 }
 
-// What the page works out itself: the time that is left, and colours.
+// What the page works out itself: the short forms of names, and colours.
 func TestWhatThePageWorksOut(t *testing.T) {
 	url, _ := serve(t, "empty")
 	p := browsertest.Open(t, url)
 	p.Wait(shown)
-	const slow = `{ name: "slow", busy: 12, ran: 240e9, of: { running: 12, waiting: 8 }, run: { count: 3, sum_ns: ` +
-		`135e9 } }`
-	for _, c := range []struct{ rows, want string }{
-		{slow, "1 min 10 s"}, // 25 s for those that run, and 45 s for the others
-		{slow + `, { name: "new", busy: 1, ran: 1e9, of: { running: 1, waiting: 0 }, run: { count: 0 } }`, ""},
-		{
-			slow + `, { name: "total", busy: 0, ran: 0, of: { running: 0, waiting: 1 }, run: { count: 0 } }`,
-			"> 1 min 10 s",
-		},
-		{`{ name: "over", busy: 0, ran: 0, of: { running: 0, waiting: 0 }, run: { count: 3, sum_ns: 9 } }`, ""},
-	} {
-		got := browsertest.Value[string](p, `import("./page/left.js").then((left) => left.leftOfAll([`+c.rows+`]))`)
-		if got != c.want {
-			t.Errorf("%s: %q is left, want %q", c.rows, got, c.want)
+	for name, want := range map[string]string{"main.merge": "merge", "lr=0.01": "lr=0.01", "rate 0.5": "rate 0.5"} {
+		got := browsertest.Value[string](p, `import("./page/labels.js").then((m) => m.brief("`+name+`"))`)
+		if got != want {
+			t.Errorf("%s is shortened to %s", name, got)
 		}
 	}
 	hues := browsertest.Value[[][]int](p, `import("./page/colors.js").then(({ hue, meet }) => {

@@ -333,6 +333,8 @@ func (f *fake) meets(r *run, at time.Duration, filters []string) bool {
 			has = f.peerOf(r.worker)
 		case "number":
 			has = strconv.Itoa(int(r.seq))
+		case "retried", "rerun":
+			has = "false"
 		case "task_id":
 			has = f.taskID(r).String()
 		}

@@ -206,6 +206,7 @@ func (f *fake) functions(job string, at time.Duration) *ipc.Functions {
 		}
 	}
 	for _, row := range rows {
+		all.All.AddCounts(row)
 		row.Run.Close()
 		row.Wait.Close()
 		all.Rows = append(all.Rows, *row)

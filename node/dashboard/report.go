@@ -20,6 +20,7 @@ import (
 const (
 	reportTasks   = 10_000
 	reportFailed  = 2_000 // of those, reserved for failed tasks
+	reportSlowest = 500   // and for the slowest
 	reportDetails = 200   // tasks with all that is known of them
 	reportRows    = 1_000 // actors, and placement groups
 	reportLines   = 5_000 // of output, as many as the page shows
@@ -184,23 +185,27 @@ func (r *recorder) logs(ctx context.Context, job string) {
 	}
 }
 
-// tasks records the newest tasks, some older failed ones, and the details of a few.
+// tasks records the newest tasks, some older failed and slow ones, and the details of a few.
 func (r *recorder) tasks(ctx context.Context, of []string, functions *ipc.Functions) {
 	all, err := rows[ipc.TaskRow](ctx, r.src,
-		&ipc.Query{Op: ipc.QueryTasks, Filters: of, Limit: reportTasks - reportFailed})
+		&ipc.Query{Op: ipc.QueryTasks, Filters: of, Limit: reportTasks - reportFailed - reportSlowest})
 	if err == nil && all.Truncated {
-		failed, err := rows[ipc.TaskRow](ctx, r.src,
-			&ipc.Query{Op: ipc.QueryTasks, Filters: append(of, "state=FAILED"), Limit: reportFailed})
-		if err == nil {
-			all.Rows = append(all.Rows, others(failed.Rows, all.Rows)...)
+		for _, q := range []*ipc.Query{
+			{Op: ipc.QueryTasks, Filters: append(of, "state=FAILED", "retried=false"), Limit: reportFailed},
+			{Op: ipc.QueryTasks, Filters: of, Sort: ipc.SortByDuration, Limit: reportSlowest},
+		} {
+			if more, err := rows[ipc.TaskRow](ctx, r.src, q); err == nil {
+				all.Rows = append(all.Rows, others(more.Rows, all.Rows)...)
+			}
 		}
+		slices.SortStableFunc(all.Rows, func(a, b ipc.TaskRow) int { return b.Created.Compare(a.Created) })
 	}
 	all.Truncated = all.Total > len(all.Rows)
 	if !r.add("api/tasks", "Tasks", all, err) {
 		return
 	}
 	if all.Truncated {
-		r.lack("%d of %d tasks are included: the newest, and up to %d failed ones",
+		r.lack("%d of %d tasks are included: the newest, the slowest, and up to %d failed ones",
 			len(all.Rows), all.Total, reportFailed)
 	}
 	for _, id := range telling(all.Rows, functions) {

@@ -44,7 +44,7 @@ func (b *Book) runsOf(id raygo.JobID, self string) (runs []accounting.Runs) {
 	for _, t := range b.tallies.old {
 		if t.Job == id {
 			r := accounting.Runs{Function: t.Function, Peer: cmp.Or(PeerID(t.Peer), self)}
-			r.IsMethod = t.Type == ipc.ActorTask
+			r.IsMethod, r.Repeats = t.Type == ipc.ActorTask, t.Retries+t.Reruns > 0
 			r.Times.Merge(&t.whole().Run)
 			runs = append(runs, r)
 		}

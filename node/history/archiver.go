@@ -117,7 +117,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 		p.book.Belongs(id, row.BelongsTo)
 		p.book.Left(id)
 		p.book.jobs.add(row)
-		counts, err := files.Counts(id)
+		counts, err := p.counts(id)
 		if err != nil {
 			return nil, err
 		}
@@ -135,16 +135,17 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 	b = NewBook(p.book.attempts.limit)
 	b.Belongs(id, identity) // first, so that what does not fit is counted for the job
 	b.Left(id)
-	if b.missing, err = p.fill(b, id, func(*archive.Attempt) {}); err != nil {
+	counts, err := p.archive.Counts(id)
+	if err != nil {
+		return nil, err
+	}
+	if b.missing, err = p.fill(b, id, areOfTasks(counts), func(*archive.Attempt) {}); err != nil {
 		return nil, err
 	}
 	if err := p.fillRows(b, id); err != nil {
 		return nil, err
 	}
-	counts, err := p.archive.Counts(id)
-	if err != nil {
-		return nil, err
-	}
+	counts = countTasks(counts, b, id)
 	if len(counts) > 0 { // they are complete, even if some attempts are missing
 		b.tallies = tallies{}
 		b.recall(id, p.self, counts)
@@ -153,12 +154,21 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 }
 
 // fill reads a job's archived attempts into a book, and calls f with each. It returns how many the archive lacks.
-func (p *Archiver) fill(b *Book, id raygo.JobID, f func(*archive.Attempt)) (missing int, err error) {
+// isMarked says that the attempts are known to have Retried and Rerun.
+func (p *Archiver) fill(b *Book, id raygo.JobID, isMarked bool, f func(*archive.Attempt)) (missing int, err error) {
+	var repeats repeatedTasks
+	if !isMarked {
+		if repeats, err = p.repeatedTasks(id); err != nil {
+			return 0, err
+		}
+	}
 	classes := map[*archive.Class]*Class{}
 	return p.archive.Read(id, func(a *archive.Attempt) {
+		repeats.mark(a)
 		cl := classes[a.Class]
 		if cl == nil {
 			cl = &Class{Job: id, Def: ipc.Class{Function: a.Class.Function}, Demand: a.Class.Resources}
+			cl.original = a.Class.Original
 			if !a.Class.Group.IsZero() {
 				cl.Def.Options.Group = &raygo.Membership{ID: a.Class.Group}
 			}
@@ -305,12 +315,16 @@ func (k *openJob) attempt(r *Attempt) archive.Attempt {
 		if len(k.classes) == maxClasses {
 			clear(k.classes)
 		}
-		cl = &archive.Class{Function: r.Function, Resources: r.Class.Demand, Actor: r.Actor, Group: r.Class.Group()}
+		cl = &archive.Class{
+			Function: r.Function, Original: r.Class.Original(), Resources: r.Class.Demand, Actor: r.Actor,
+			Group: r.Class.Group(),
+		}
 		k.classes[key] = cl
 	}
 	a := archive.Attempt{
 		Task: r.Task, Parent: r.Parent, Class: cl, PID: int(r.PID), Number: r.Number,
 		Depth: int(r.Depth), State: r.State, Created: r.Created, Started: r.Started, Ended: r.Ended,
+		Retried: r.Retried, Rerun: r.Rerun,
 	}
 	if r.Peer != nil {
 		a.Peer = PeerID(*r.Peer)
@@ -330,7 +344,7 @@ func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
 	e := &msg.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
 		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
-		Ended: FromNanos(a.Ended), Actor: a.Class.Actor,
+		Ended: FromNanos(a.Ended), Actor: a.Class.Actor, Retried: a.Retried, Rerun: a.Rerun,
 	}
 	if f := a.Failure; f != nil {
 		e.Failure = msg.Value{Kind: msg.Failed, Code: f.Code, Failure: &raygo.Failure{
@@ -360,7 +374,7 @@ func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
 	if !row.Ended.IsZero() {
 		for _, t := range b.tallies.all {
 			if t.Job == id {
-				news.attempts += t.Finished + t.Failed
+				news.attempts += t.Attempts()
 			}
 		}
 		news.counts = b.countsOf(id)

@@ -24,7 +24,11 @@ type Attempt struct {
 	Depth        int32  // how deeply the task is nested in other tasks
 	PID          int32
 	Peer         *string // nil for this one
-	State        raygo.TaskState
+	// Keeper is the peer that reports the attempt instead of this one, while it is linked. It is nil for none.
+	Keeper *string
+	State  raygo.TaskState
+	// These are as in an ipc.TaskRow.
+	Retried, Rerun bool
 	// HasObjects says that some of its arguments were objects. The archive does not keep it.
 	HasObjects bool
 }
@@ -34,7 +38,7 @@ func (r *Attempt) Fill(e *msg.Ended, cl *Class) {
 	*r = Attempt{
 		Task: e.Task, Parent: e.Parent, Class: cl, Function: e.Function, Number: e.Attempt, Depth: int32(e.Depth),
 		PID: int32(e.PID), State: e.State, Created: Nanos(e.Created), Started: Nanos(e.Started), Ended: Nanos(e.Ended),
-		Actor: e.Actor, HasObjects: len(e.Values) > 0,
+		Actor: e.Actor, HasObjects: len(e.Values) > 0, Retried: e.Retried, Rerun: e.Rerun,
 	}
 	if e.Failure.Kind != msg.None {
 		v := e.Failure
@@ -159,6 +163,7 @@ func (r *Attempt) Row(self string) ipc.TaskRow {
 		FuncName: r.Function, Type: TypeOf(r.Task, r.Actor), State: r.State.String(), Depth: int(r.Depth),
 		PeerID: cmp.Or(PeerID(r.At()), self), WorkerPID: int(r.PID), ErrorType: r.ErrorType(),
 		Created: FromNanos(r.Created), Started: FromNanos(r.Started), Ended: FromNanos(r.Ended),
+		Retried: r.Retried, Rerun: r.Rerun, Function: r.Original(), IsCopy: r.Keeper != nil,
 	}
 	if r.Class != nil {
 		row.Resources = r.Class.Demand
@@ -173,7 +178,7 @@ func (r *Attempt) Row(self string) ipc.TaskRow {
 		row.ParentTaskID = r.Parent.String()
 	}
 	if f := FailureOf(r.Failure); f != nil && r.State == raygo.Failed {
-		row.ErrorMessage = f.Message
+		row.ErrorMessage, row.Exception = f.Message, exceptionOf(f)
 		row.CauseTaskID, row.CauseFuncName = causeOf(f, row.TaskID)
 	}
 	return row
@@ -185,6 +190,25 @@ func (r *Attempt) At() string {
 		return ""
 	}
 	return *r.Peer
+}
+
+// IsLeftTo reports whether one of the linked peers reports the attempt, so that this one must not.
+func (r *Attempt) IsLeftTo(linked map[string]bool) bool { return r.Keeper != nil && linked[*r.Keeper] }
+
+// Original is the attempt's function, also if the call was given a name.
+func (r *Attempt) Original() string {
+	if r.Class == nil {
+		return r.Function
+	}
+	return cmp.Or(r.Class.Original(), r.Function)
+}
+
+// Took is how long the attempt ran, or has run by now, in nanoseconds. It is 0 if it never began.
+func (r *Attempt) Took(now int64) int64 {
+	if r.Started == 0 {
+		return 0
+	}
+	return max(cmp.Or(r.Ended, now)-r.Started, 0)
 }
 
 // causeOf is the task that a failure was passed on from; "" if it is the task's own.

@@ -2,6 +2,10 @@
 // jobs. The core forgets a task when it ends; lists and charts read it here. An attempt is one execution of a task, and
 // a class is a remote function together with its options.
 //
+// A task has one state, however many attempts it takes: that of the attempt which was neither retried nor a rerun for
+// a lost result. The job's owner decides which that is, so an executor's record names the owner as its keeper, and is
+// reported only when the owner has gone or restarted. For a private call it is the other way round.
+//
 // The [Book] is in memory, and everything in it is bounded: the oldest goes first, but a running job keeps a reserve of
 // what other jobs have pushed out. Counts ([Tally]) stay exact when the attempts behind them are gone. An [Archiver]
 // copies the book to disk in the background (package archive), so that it outlives a restart.
@@ -160,6 +164,9 @@ func (b *Book) enter(e *msg.Ended, cl *Class) {
 	if e.Peer != "" {
 		r.Peer = b.peerName(e.Peer)
 	}
+	if e.Keeper != "" {
+		r.Keeper = b.peerName(e.Keeper)
+	}
 	b.tallyOf(e, cl).ended(e)
 	if e.State == raygo.Failed && (e.Peer == "" || e.Failure.Code == raygo.CodePeerDied) {
 		b.failedBy[e.Failure.Code]++
@@ -168,10 +175,10 @@ func (b *Book) enter(e *msg.Ended, cl *Class) {
 
 // tallyOf returns the tally that counts an attempt, and makes it if necessary. The book is locked.
 func (b *Book) tallyOf(e *msg.Ended, cl *Class) *Tally {
-	if e.Peer == "" && cl.here != nil && !cl.here.isGone {
+	if e.Peer == "" && cl.here != nil && !cl.here.isGone && cl.here.Keeper == e.Keeper {
 		return cl.here
 	}
-	t := b.tallies.of(tallyKey{Job: cl.Job, Function: e.Function, Peer: e.Peer}, b.whose)
+	t := b.tallies.of(tallyKey{Job: cl.Job, Function: e.Function, Peer: e.Peer, Keeper: e.Keeper}, b.whose)
 	t.Type = cl.Type()
 	if !e.Actor.IsZero() { // an archived class has no options
 		t.Type = TypeOf(e.Task, e.Actor)
@@ -279,6 +286,8 @@ type Class struct {
 	// WorkingDir is the CID of a Go program's working directory, or empty.
 	WorkingDir string
 
+	// original is what Original returns for an outline or an archived class, which have no options.
+	original string
 	// here caches the tally of the class's attempts at this peer. The book's mutex guards it.
 	here *Tally
 	// outline caches the result of Book.outlineOf. The book's mutex guards it.

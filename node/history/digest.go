@@ -23,6 +23,8 @@ type Digest struct {
 	Groups []Cohort // one for each kind of attempt; nil if there are more than maxCohorts
 	// Began and Ended span the times at which the attempts began and ended.
 	Began, Ended Interval
+	// Created spans the times at which their tasks were submitted, and Took how long they ran.
+	Created, Took Interval
 	// Tasks and Parents span the IDs of their tasks and of those tasks' parents.
 	Tasks, Parents IDRange
 
@@ -40,10 +42,13 @@ type cohortKey struct {
 	class      *Class
 	function   string
 	peer       *string
+	keeper     *string
 	attempt    uint32
 	depth, pid int32
 	state      raygo.TaskState
 	code       raygo.Code
+	retried    bool
+	rerun      bool
 }
 
 // Interval is a closed interval, in Unix nanoseconds.
@@ -79,7 +84,7 @@ func (h *attempts) digest(block int) *Digest {
 	}
 	first, empty := h.at(from), Interval{First: math.MaxInt64}
 	d := &Digest{
-		block: block, Began: empty, Ended: empty,
+		block: block, Began: empty, Ended: empty, Created: empty, Took: empty,
 		Tasks: IDRange{first.Task, first.Task}, Parents: IDRange{first.Parent, first.Parent},
 	}
 	cohorts, last, at := map[cohortKey]int{}, cohortKey{}, -1
@@ -87,11 +92,13 @@ func (h *attempts) digest(block int) *Digest {
 		r := h.at(i)
 		d.Began.add(cmp.Or(r.Started, r.Ended, r.Created))
 		d.Ended.add(r.Ended)
+		d.Created.add(r.Created)
+		d.Took.add(r.Took(r.Ended))
 		d.Tasks.add(&r.Task)
 		d.Parents.add(&r.Parent)
 		k := cohortKey{
 			class: r.Class, function: r.Function, peer: r.Peer, attempt: r.Number, depth: r.Depth, pid: r.PID,
-			state: r.State,
+			state: r.State, keeper: r.Keeper, retried: r.Retried, rerun: r.Rerun,
 		}
 		if r.Failure != nil {
 			k.code = r.Failure.Code

@@ -2,10 +2,12 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -18,6 +20,17 @@ const (
 // circumstances matches the prefix that only the last attempt's message has, and the host of a crash.
 var circumstances = regexp.MustCompile(`^after \d+ attempts?: |on host \S+: `)
 
+// exceptionName matches the class that begins the message of a Python exception, without its module.
+var exceptionName = regexp.MustCompile(`^(?:\w+\.)*([A-Z]\w*)(?::|$)`)
+
+// exceptionOf is the Exception of a row.
+func exceptionOf(f *raygo.Failure) string {
+	if match := exceptionName.FindStringSubmatch(f.Message); match != nil && f.Code == raygo.CodeApp {
+		return match[1]
+	}
+	return ""
+}
+
 // Failures groups failures whose messages differ only in numbers, IDs and addresses.
 type Failures map[string]*ipc.FailureGroup
 
@@ -27,7 +40,8 @@ func (fs *Failures) Add(g *ipc.FailureGroup) {
 	if *fs == nil {
 		*fs = Failures{}
 	}
-	key := g.Type + " " + g.CauseFuncName + " " + gist(circumstances.ReplaceAllString(g.Message, ""))
+	message := gist(circumstances.ReplaceAllString(g.Message, ""))
+	key := fmt.Sprintln(g.Type, g.Retried, g.Rerun, g.CauseFuncName, message)
 	have := (*fs)[key]
 	if have == nil && len(*fs) >= maxFailureGroups && g.Type != ipc.OtherFailures {
 		other := *g
@@ -49,13 +63,19 @@ func (fs *Failures) Add(g *ipc.FailureGroup) {
 	}
 }
 
-// List returns the groups: original failures before inherited ones, frequent before rare.
+// List returns the groups: final failures before retried ones, original before inherited, frequent before rare.
 func (fs Failures) List() []ipc.FailureGroup {
 	var all []ipc.FailureGroup
 	for _, g := range fs {
 		all = append(all, *g)
 	}
 	slices.SortFunc(all, func(a, b ipc.FailureGroup) int {
+		switch {
+		case a.Retried && !b.Retried:
+			return 1
+		case b.Retried && !a.Retried:
+			return -1
+		}
 		return cmp.Or(strings.Compare(a.CauseFuncName, b.CauseFuncName), cmp.Compare(b.Count, a.Count),
 			a.First.Compare(b.First), cmp.Compare(a.Message, b.Message))
 	})

@@ -95,10 +95,12 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	ended := map[raygo.TaskID]bool{} // tasks that ended after the snapshot
 	b := NewBook(1)
 	maps.Copy(b.runs, ran.Peers)
-	missing, err := p.fill(b, id, func(a *archive.Attempt) {
+	missing, err := p.fill(b, id, false, func(a *archive.Attempt) {
 		if at := FromNanos(a.Ended); at.After(ran.Time) {
-			ended[a.Task] = true
-			left.Tasks[a.Class.Function]--
+			if !a.Retried && !a.Rerun {
+				ended[a.Task] = true
+				left.Tasks[a.Class.Function]--
+			}
 			if at.After(end) {
 				end = at
 			}
@@ -133,8 +135,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 		if t.isRest {
 			continue
 		}
-		row.Finished, row.Failed, row.Stopped = row.Finished+t.Finished, row.Failed+t.Failed-t.retries,
-			row.Stopped+t.stopped
+		row.Finished, row.Failed, row.Stopped = row.Finished+t.Finished, row.Failed+t.Failed, row.Stopped+t.stopped
 	}
 	row.Tasks = row.Finished + row.Failed + missing
 	switch {
@@ -160,7 +161,7 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 		slices.SortFunc(own, byAttempts)
 		var others tallies
 		for _, t := range own[:small] {
-			others.at(tallyKey{Job: id, Function: t.others(), Peer: t.Peer}).take(t)
+			others.at(t.renamed(id, t.others())).take(t)
 		}
 		own = append(own[small:], others.old...)
 	}
@@ -168,13 +169,13 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 	for _, t := range own {
 		row := t.Row(time.Time{})
 		row.Failures = row.Failures[:min(len(row.Failures), 3)]
-		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type})
+		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type, OfTasks: true})
 	}
 	return all
 }
 
 // recall enters the archived counts of a job. This peer's own attempts get the name of an earlier
-// run: see earlierRun.
+// run: see earlierRun. Those of other peers are left to them, since they can still list them.
 func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -189,7 +190,7 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 				b.runsAs(peer, c.Run)
 			}
 		}
-		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer}, b.whose)
+		t := b.tallies.of(tallyKey{Job: id, Function: c.Row.FuncName, Peer: peer, Keeper: peer}, b.whose)
 		t.take(tallyFrom(&c.Row))
 		t.Type = c.Type
 	}
@@ -197,8 +198,8 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 
 func tallyFrom(r *ipc.FunctionRow) *Tally {
 	t := &Tally{
-		Finished: r.States[raygo.Finished.String()], Failed: r.States[raygo.Failed.String()], retries: r.Retries,
-		stopped: r.Stopped, Run: r.Run, Wait: r.Wait,
+		Finished: r.States[raygo.Finished.String()], Failed: r.States[raygo.Failed.String()], Retries: r.Retries,
+		Reruns: r.Reruns, Dependents: r.Dependents, stopped: r.Stopped, Run: r.Run, Wait: r.Wait,
 	}
 	for i := range r.Failures {
 		t.failures.Add(&r.Failures[i])

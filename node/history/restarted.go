@@ -4,9 +4,9 @@ import (
 	"strings"
 )
 
-// A linked peer reports its own attempts, and the owner leaves them out. But a restarted peer has
-// forgotten them, so the owner must report them again. The book marks such attempts by adding this
-// suffix to the peer's name, which then matches no linked peer.
+// An attempt is left to its keeper while that is linked. But a restarted peer has forgotten its attempts, so this one
+// must report them again. The book marks them by adding this suffix to the peer's name, which then matches no linked
+// peer.
 const earlierRun = "~"
 
 // PeerID turns the book's name of a peer into its ID. They differ if the peer has restarted since.
@@ -43,6 +43,9 @@ func (b *Book) markEarlierRun(peer string) {
 		if r.At() == peer {
 			r.Peer = gone
 		}
+		if r.Keeper != nil && *r.Keeper == peer {
+			r.Keeper = gone
+		}
 	}
 	b.olderAttempts.each(mark)
 	for i := h.dropped(); i < h.ever; i++ {
@@ -55,19 +58,26 @@ func (b *Book) markEarlierRun(peer string) {
 // rename moves a peer's tallies to another name.
 func (ts *tallies) rename(peer, name string) {
 	var renamed []*Tally
+	names := func(t *Tally) bool { return t.Peer == peer || t.Keeper == peer }
 	for _, list := range []*[]*Tally{&ts.old, &ts.rests, &ts.merged} {
-		renamed = append(renamed, ts.remove(list, func(t *Tally) bool { return t.Peer == peer })...)
+		renamed = append(renamed, ts.remove(list, names)...)
 	}
 	for k, t := range ts.all { // those in no list
-		if k.Peer == peer {
+		if names(t) {
 			delete(ts.all, k)
 			renamed = append(renamed, t)
 		}
 	}
 	for _, t := range renamed {
-		t.Peer = name
+		if t.Peer == peer {
+			t.Peer = name
+		}
+		if t.Keeper == peer {
+			t.Keeper = name
+		}
 		if have := ts.all[t.tallyKey]; have != nil {
 			have.take(t)
+			t.isGone = true
 		} else {
 			ts.add(t)
 		}

@@ -18,6 +18,7 @@ type tallyKey struct {
 	Job      raygo.JobID // zero in a tally that merges several jobs
 	Function string
 	Peer     string // that ran them; "" for this one
+	Keeper   string // that counts them instead while it is linked; "" for none
 	// isRest marks what a job has given up to the merged tallies, which count the same attempts.
 	isRest bool
 }
@@ -55,13 +56,17 @@ func (t *Tally) IsOf(job raygo.JobID) bool {
 // Tally counts attempts that ended.
 type Tally struct {
 	tallyKey
-	Type             string // of the tasks; "" if the archive did not have it
-	Finished, Failed int
-	retries          int // attempts that were not a task's first
-	stopped          int // attempts that failed because their job ended
-	// Run has how long the attempts ran, and Wait how long they took from their creation to their start.
+	Type string // of the tasks; "" if the archive did not have it
+	// Finished and Failed count tasks, Retries the failed attempts that another followed, and Reruns the other
+	// attempts for lost results. Each attempt is in one of the four.
+	Finished, Failed, Retries, Reruns int
+	// Dependents counts those of Failed that failed only because an argument did.
+	Dependents   int
+	stopped      int // those of Failed that failed because their job ended
+	failedReruns int // those of Reruns that failed
+	// Run has how long the attempts ran, and Wait how long first attempts took from their creation to their start.
 	Run, Wait ipc.Histogram
-	// lately counts the attempts that ended in each of the last seconds, for the rate.
+	// lately counts the tasks that ended in each of the last seconds, for the rate.
 	lately   pace
 	failures Failures
 	// isGone says that it has been merged, and must count no more.
@@ -82,47 +87,89 @@ func (t *Tally) whole() *Tally {
 	c := *t
 	c.Run, c.Wait = ipc.Histogram{}, ipc.Histogram{}
 	c.Run.Add(t.Run.Sum)
-	c.Wait.Add(t.Wait.Sum)
+	if t.Wait.Count > 0 {
+		c.Wait.Add(t.Wait.Sum)
+	}
 	return &c
 }
 
-func (t *Tally) addTimes(run, wait time.Duration) {
+// addTimes times an attempt that has begun. The wait of a later attempt would include the runs before it.
+func (t *Tally) addTimes(e *msg.Ended) {
+	run, wait := e.Ended.Sub(e.Started), e.Started.Sub(e.Created)
 	if t.Run.Count == 0 {
-		t.Run, t.Wait = ipc.Histogram{Count: 1, Sum: run}, ipc.Histogram{Count: 1, Sum: wait}
+		t.Run = ipc.Histogram{Count: 1, Sum: run}
+		if e.Attempt == 0 {
+			t.Wait = ipc.Histogram{Count: 1, Sum: wait}
+		}
 		return
 	}
 	if t.lacksBuckets() {
 		*t = *t.whole()
 	}
 	t.Run.Add(run)
-	t.Wait.Add(wait)
+	if e.Attempt == 0 {
+		t.Wait.Add(wait)
+	}
 }
+
+// Attempts counts all attempts.
+func (t *Tally) Attempts() int { return t.Finished + t.Failed + t.Retries + t.Reruns }
+
+// FailedAttempts counts those of them that failed.
+func (t *Tally) FailedAttempts() int { return t.Failed + t.Retries + t.failedReruns }
 
 // ended counts one attempt.
 func (t *Tally) ended(e *msg.Ended) {
 	if !e.Started.IsZero() {
-		t.addTimes(e.Ended.Sub(e.Started), e.Started.Sub(e.Created))
+		t.addTimes(e)
 	}
+	isDependent := e.State == raygo.Failed && t.addFailure(e)
+	switch {
+	case e.Retried:
+		t.Retries++
+	case e.Rerun:
+		t.Reruns++
+		if e.State == raygo.Failed {
+			t.failedReruns++
+		}
+	default:
+		t.taskEnded(e, isDependent)
+	}
+}
+
+// taskEnded counts the attempt that gives a task its state.
+func (t *Tally) taskEnded(e *msg.Ended, isDependent bool) {
 	t.lately.add(e.Ended.Unix())
-	if e.Attempt > 0 && t.Type != ipc.ActorCreationTask { // a restart replaces no failed constructor
-		t.retries++
-	}
 	if e.State != raygo.Failed {
 		t.Finished++
 		return
 	}
 	t.Failed++
+	if isDependent {
+		t.Dependents++
+	}
 	if e.Failure.Code == raygo.CodeJobEnded {
 		t.stopped++
 	}
+}
+
+// addFailure adds a failed attempt to its group, and reports whether it has only passed on another task's failure.
+func (t *Tally) addFailure(e *msg.Ended) (isDependent bool) {
 	g := ipc.FailureGroup{
 		Type: e.Failure.Code.String(), Count: 1, TaskID: e.Task.String(), First: e.Ended, Last: e.Ended,
+		Retried: e.Retried, Rerun: e.Rerun,
 	}
 	if f := FailureOf(&e.Failure); f != nil {
 		g.Message = shorten(f.Message)
 		g.CauseTaskID, g.CauseFuncName = causeOf(f, g.TaskID)
 	}
 	t.failures.Add(&g)
+	return g.CauseTaskID != ""
+}
+
+// renamed is the key under which the tally's attempts count for another job or function.
+func (t *Tally) renamed(job raygo.JobID, function string) tallyKey {
+	return tallyKey{Job: job, Function: function, Peer: t.Peer, Keeper: t.Keeper}
 }
 
 // take adds another tally's counts, but not its rate.
@@ -131,7 +178,10 @@ func (t *Tally) take(o *Tally) {
 	t.Type = cmp.Or(t.Type, o.Type)
 	t.Finished += o.Finished
 	t.Failed += o.Failed
-	t.retries += o.retries
+	t.Retries += o.Retries
+	t.Reruns += o.Reruns
+	t.Dependents += o.Dependents
+	t.failedReruns += o.failedReruns
 	t.stopped += o.stopped
 	t.Run.Merge(&o.Run)
 	t.Wait.Merge(&o.Wait)
@@ -209,7 +259,7 @@ func (ts *tallies) remove(list *[]*Tally, f func(*Tally) bool) (gone []*Tally) {
 
 func isGone(t *Tally) bool { return t.isGone }
 
-func byAttempts(a, b *Tally) int { return cmp.Compare(a.Finished+a.Failed, b.Finished+b.Failed) }
+func byAttempts(a, b *Tally) int { return cmp.Compare(a.Attempts(), b.Attempts()) }
 
 // firstToGo returns the oldest job that has ended, or else the one that has most tallies.
 func (ts *tallies) firstToGo(jobs jobTable) (largest raygo.JobID) {
@@ -239,10 +289,12 @@ func (ts *tallies) makeRoom(jobs jobTable) {
 	for _, t := range own[:quarter(len(own))] {
 		t.isGone = true
 		ts.merges++
-		merged := ts.at(tallyKey{Function: t.Function, Peer: t.Peer})
+		merged := ts.at(t.renamed(raygo.JobID{}, t.Function))
 		merged.take(t)
 		merged.merges = ts.merges
-		ts.at(tallyKey{Job: job, Function: t.others(), Peer: t.Peer, isRest: true}).take(t)
+		rest := t.renamed(job, t.others())
+		rest.isRest = true
+		ts.at(rest).take(t)
 	}
 	ts.remove(&ts.old, isGone)
 	for len(ts.rests) > maxTallies { // Running jobs keep theirs, a few for each peer.
@@ -260,15 +312,18 @@ func (ts *tallies) makeRoom(jobs jobTable) {
 func (ts *tallies) mergeUnused() {
 	used := make(map[tallyKey]bool, len(ts.old))
 	for _, t := range ts.old {
-		used[tallyKey{Function: t.Function, Peer: t.Peer}] = true
+		used[t.renamed(raygo.JobID{}, t.Function)] = true
 	}
 	unused := slices.DeleteFunc(slices.Clone(ts.merged), func(t *Tally) bool { return used[t.tallyKey] })
 	slices.SortFunc(unused, func(a, b *Tally) int { return cmp.Compare(a.merges, b.merges) })
 	for _, t := range unused[:min(len(unused), quarter(len(ts.merged)))] {
 		t.isGone = true
-		k := tallyKey{Function: t.others(), Peer: t.Peer}
-		if ts.all[k] == nil && k.Peer != "" && len(ts.all) >= maxPeerNames {
-			k.Peer = earlierRun // of no peer in particular
+		k := t.renamed(raygo.JobID{}, t.others())
+		if ts.all[k] == nil && len(ts.all) >= maxPeerNames {
+			k.Keeper = ""
+			if k.Peer != "" {
+				k.Peer = earlierRun // of no peer in particular
+			}
 		}
 		ts.at(k).take(t)
 	}
@@ -321,12 +376,10 @@ func (t *Tally) Row(now time.Time) ipc.FunctionRow {
 	t = t.whole()
 	return ipc.FunctionRow{
 		JobID: t.JobID(), FuncName: t.Function, States: t.States(), Rate: t.lately.perSecond(now),
-		Run: t.Run, Wait: t.Wait, Failures: t.failures.List(), Retries: t.retries, Stopped: t.stopped,
+		Run: t.Run, Wait: t.Wait, Failures: t.failures.List(), Retries: t.Retries, Stopped: t.stopped,
+		Reruns: t.Reruns, Dependents: t.Dependents,
 	}
 }
-
-// Retries counts the attempts that were not a task's first.
-func (t *Tally) Retries() int { return t.retries }
 
 // JobID is the job that was counted, "" for several.
 func (t *Tally) JobID() string {
@@ -336,7 +389,7 @@ func (t *Tally) JobID() string {
 	return t.Job.String()
 }
 
-// States counts the attempts by the name of their final state.
+// States counts the tasks by the name of their final state.
 func (t *Tally) States() map[string]int {
 	states := map[string]int{}
 	if t.Finished > 0 {

@@ -47,7 +47,7 @@ func (in *Inspector) redactTasks(a *Asker) func(*ipc.TaskRow) {
 	sees := in.seesInto(a)
 	return func(r *ipc.TaskRow) {
 		if (r.ErrorMessage != "" || r.ErrorStack != "") && !sees(r.JobID) {
-			r.ErrorMessage, r.ErrorStack = "", ""
+			r.ErrorMessage, r.ErrorStack, r.Exception = "", "", ""
 		}
 		if reason, _, quotes := strings.Cut(r.Reason, place.WhoRefused); quotes && !sees(r.JobID) {
 			r.Reason = reason

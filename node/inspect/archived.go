@@ -156,7 +156,7 @@ func (in *Inspector) unfinished() *archive.Running {
 	own := in.state.Jobs()
 	for _, k := range in.core.Census(r.Time) {
 		cl := in.state.Class(k.Class)
-		if cl == nil || cl.Def.Options.NoEvents || !own[cl.Job] {
+		if cl == nil || cl.Def.Options.NoEvents || !own[cl.Job] || k.Rerun {
 			continue
 		}
 		u := r.Jobs[cl.Job.String()]
@@ -176,7 +176,10 @@ func (in *Inspector) unfinished() *archive.Running {
 	}
 	begun := 0
 	in.core.Placed(func(v *sched.TaskView) {
-		if v.Given.IsZero() || v.NoEvents || r.Time.Sub(v.Given) < history.ArchiveEvery || begun == maxBegun {
+		if v.Rerun || v.NoEvents {
+			return
+		}
+		if v.Given.IsZero() || r.Time.Sub(v.Given) < history.ArchiveEvery || begun == maxBegun {
 			return
 		}
 		id := v.Job.String()
@@ -189,7 +192,7 @@ func (in *Inspector) unfinished() *archive.Running {
 		cl := in.state.Class(v.Class)
 		u.Begun = append(u.Begun, archive.Attempt{
 			Task: v.ID, Parent: v.Parent, Class: &archive.Class{
-				Function: v.Function, Resources: cl.Demand, Actor: v.Actor, Group: cl.Group(),
+				Function: v.Function, Original: cl.Original(), Resources: cl.Demand, Actor: v.Actor, Group: cl.Group(),
 			}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
 			State: raygo.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
 		})

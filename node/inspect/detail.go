@@ -42,12 +42,24 @@ func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (
 	for _, rows := range [][]ipc.ObjectRow{d.Arguments, d.Results} {
 		for i := range rows {
 			redact(&rows[i])
+			in.nameMaker(&rows[i])
 		}
 	}
 	if kept != nil && in.mayUse(a, id.Job()) == nil {
 		d.Replay = "raygo replay " + id.String()
 	}
 	return d, nil
+}
+
+// nameMaker gives a released object the function of the task that made it, if the history has that task.
+func (in *Inspector) nameMaker(r *ipc.ObjectRow) {
+	if r.FuncName != "" {
+		return
+	}
+	task, _ := raygo.ParseTaskID(r.TaskID) // this peer has written it
+	if attempts := in.book.AttemptsOf(task); len(attempts) > 0 {
+		r.FuncName = attempts[0].Function
+	}
 }
 
 // childrenOf asks for the first children of a task. It names the job, or no archive would answer.
@@ -130,6 +142,7 @@ func joinObjects(rows, more []ipc.ObjectRow) []ipc.ObjectRow {
 		case i < 0:
 			rows = append(rows, r)
 		case rows[i].State == "RELEASED" || len(r.Holders) > len(rows[i].Holders):
+			r.FuncName = cmp.Or(r.FuncName, rows[i].FuncName)
 			rows[i] = r
 		}
 	}

@@ -22,7 +22,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &ipc.Explanation{Task: rows.Rows[len(rows.Rows)-1], Detail: &ipc.TaskDetail{Attempts: rows.Rows}}
+	x := &ipc.Explanation{Task: decisive(rows.Rows), Detail: &ipc.TaskDetail{Attempts: rows.Rows}}
 	id, err := raygo.ParseTaskID(x.Task.TaskID)
 	if err != nil {
 		return nil, err
@@ -92,6 +92,8 @@ func attemptText(r *ipc.TaskRow) string {
 		text = "constructor: " + r.State
 	case creates:
 		text = fmt.Sprintf("constructor, restart %d: %s", r.Attempt, r.State)
+	case r.Rerun:
+		text = "rerun for a lost result: " + r.State
 	case r.Attempt > 0:
 		text = fmt.Sprintf("retry %d: %s", r.Attempt, r.State)
 	}

@@ -7,9 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -20,8 +18,7 @@ const (
 	functionsSent = 100
 )
 
-// functions counts unfinished tasks and ended attempts by function. It leaves out those at the peers
-// that this one can ask (its linked peers): they report their own, which would then be counted twice.
+// functions counts by function the tasks that this peer reports: see eachCount.
 func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	job, err := jobIn(q)
 	if err != nil {
@@ -29,10 +26,8 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 	}
 	now := time.Now()
 	f := joined{}
-	live := func(cl *history.Class, function string, states map[string]int, ran time.Duration) {
-		f.add(&ipc.FunctionRow{JobID: cl.Job.String(), FuncName: function, States: states, Ran: ran})
-	}
-	in.eachCount(job, live, func(t *history.Tally) {
+	live := func(_ *history.Class, row *ipc.FunctionRow) { f.add(row) }
+	in.eachCount(q, job, live, func(t *history.Tally) {
 		row := t.Row(now)
 		f.add(&row)
 	})
@@ -46,53 +41,11 @@ func (in *Inspector) functions(a *Asker, q *ipc.Query) (*ipc.Functions, error) {
 		}
 	}
 	if a.Wide { // no other peer is asked, so this is the whole answer and not a part to be joined
-		x := f.answer(now, q)
+		x := f.settled().answer(now, q)
 		x.Peers = in.alone()
 		return x, nil
 	}
 	return f.answer(now, &ipc.Query{Limit: len(f)}), nil
-}
-
-// eachCount calls live for the unfinished tasks of each class and done for each tally. A class is a function
-// with its options, and a tally counts ended attempts. It holds the peer's lock throughout, so the counts agree.
-func (in *Inspector) eachCount(
-	job raygo.JobID, live func(cl *history.Class, function string, states map[string]int, ran time.Duration),
-	done func(*history.Tally),
-) {
-	in.state.Lock()
-	defer in.state.Unlock()
-	away := in.state.Linked()
-	for _, k := range in.core.Census(time.Now()) {
-		cl := in.state.Class(k.Class)
-		if cl == nil || cl.Def.Options.NoEvents || !job.IsZero() && cl.Job != job {
-			continue
-		}
-		if states := liveStates(&k, away); len(states) > 0 {
-			live(cl, k.Function, states, k.Ran)
-		}
-	}
-	in.book.Tallies(func(t *history.Tally) {
-		if !away[t.Peer] && t.IsOf(job) {
-			done(t)
-		}
-	})
-}
-
-// liveStates counts a class's unfinished tasks by state. It leaves out those at the peers in away, which report their
-// own.
-func liveStates(k *sched.ClassCount, away map[string]bool) map[string]int {
-	states := map[string]int{}
-	for s, tasks := range k.States {
-		if tasks > 0 {
-			states[raygo.TaskState(s).String()] = tasks
-		}
-	}
-	for peer, tasks := range k.Away {
-		if !away[peer] {
-			states[raygo.SubmittedToWorker.String()] += tasks
-		}
-	}
-	return states
 }
 
 // joined are the counts of functions, put together from several places.
@@ -104,16 +57,10 @@ func (f joined) add(r *ipc.FunctionRow) {
 	k := functionKey{r.JobID, r.FuncName}
 	have := f[k]
 	if have == nil {
-		have = &ipc.FunctionRow{JobID: r.JobID, FuncName: r.FuncName, States: map[string]int{}}
+		have = &ipc.FunctionRow{JobID: r.JobID, FuncName: r.FuncName}
 		f[k] = have
 	}
-	for state, tasks := range r.States {
-		have.States[state] += tasks
-	}
-	have.Rate += r.Rate
-	have.Ran += r.Ran
-	have.Retries += r.Retries
-	have.Stopped += r.Stopped
+	have.AddCounts(r)
 	have.Run.Merge(&r.Run)
 	have.Wait.Merge(&r.Wait)
 	if len(r.Failures) > 0 {
@@ -127,6 +74,14 @@ func (f joined) add(r *ipc.FunctionRow) {
 	}
 }
 
+// settled is for counts that all peers have been added to.
+func (f joined) settled() joined {
+	for _, r := range f {
+		settleStates(r.States)
+	}
+	return f
+}
+
 // answer returns the functions with the most tasks, up to the query's limit.
 func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
 	all := &ipc.Functions{
@@ -137,6 +92,7 @@ func (f joined) answer(now time.Time, q *ipc.Query) *ipc.Functions {
 		for _, n := range r.States {
 			tasks[k] += n
 		}
+		all.All.AddCounts(r)
 		r.Run.Close()
 		r.Wait.Close()
 		all.Rows = append(all.Rows, *r)
@@ -158,7 +114,7 @@ func (g *gathering) functions(ctx context.Context, a *Asker) (*ipc.Functions, er
 			f.add(&part.Rows[i])
 		}
 	})
-	all := f.answer(now, g.q)
+	all := f.settled().answer(now, g.q)
 	all.Peers = peers
 	return all, err
 }

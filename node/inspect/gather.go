@@ -139,8 +139,11 @@ func here[T any](ctx context.Context, g *gathering, a *Asker) *T {
 // each asks the other peers at the same time and calls add with the parts of
 // their answers, one call at a time. It does not wait again for those that have been silent.
 func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func(peer string, part *T)) {
-	peers := g.responsive()
-	errs := g.in.cfg.Peers.AskEach(ctx, peers, g.op, ipc.Marshal(g.q), wait, func(peer string, b []byte) error {
+	peers, q := g.responsive(), *g.q
+	if g.in.cfg.Client {
+		q.Client = g.in.id
+	}
+	errs := g.in.cfg.Peers.AskEach(ctx, peers, g.op, ipc.Marshal(&q), wait, func(peer string, b []byte) error {
 		part := new(T)
 		if err := ipc.Unmarshal(b, part); err != nil {
 			return err
@@ -240,16 +243,6 @@ func gatherRows[R any](ctx context.Context, g *gathering, a *Asker, merge func([
 // first keeps at most n rows.
 func first[R any](rows []R, n int) []R { return rows[:min(len(rows), max(n, 0))] }
 
-// mergeTasks keeps one row of each attempt, the executor's if there is one, and
-// orders them as one peer does.
-func mergeTasks(rows []ipc.TaskRow) []ipc.TaskRow {
-	type key struct {
-		task    string
-		attempt int
-	}
-	return inOrder(unique(rows, func(r *ipc.TaskRow) key { return key{r.TaskID, r.Attempt} }, saysMore))
-}
-
 // unique keeps one row for each key: the first, unless a later one is better. It reuses rows.
 func unique[R any, K comparable](rows []R, key func(*R) K, better func(a, b *R) bool) []R {
 	at := make(map[K]int, len(rows))
@@ -264,18 +257,6 @@ func unique[R any, K comparable](rows []R, key func(*R) K, better func(a, b *R) 
 		}
 	}
 	return kept
-}
-
-// saysMore reports whether row a of an attempt is more complete than row b. Only the executor knows
-// the process.
-func saysMore(a, b *ipc.TaskRow) bool {
-	switch {
-	case (a.WorkerPID == 0) != (b.WorkerPID == 0):
-		return b.WorkerPID == 0
-	case a.Ended.IsZero() != b.Ended.IsZero():
-		return b.Ended.IsZero()
-	}
-	return b.Started.IsZero() && !a.Started.IsZero()
 }
 
 // newestJobs come first in a list. The running jobs follow, so that they are on its first page however old they are.
@@ -336,9 +317,7 @@ func (g *gathering) explain(ctx context.Context, a *Asker) (*ipc.Explanation, er
 			return
 		}
 		x.Detail = joinDetails(x.Detail, part.Detail)
-		if part.Task.Attempt > x.Task.Attempt || part.Task.Attempt == x.Task.Attempt && saysMore(&part.Task, &x.Task) {
-			x.Task = part.Task
-		}
+		x.Task = decisive(x.Detail.Attempts)
 	})
 	if x == nil {
 		return nil, g.err

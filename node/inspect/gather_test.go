@@ -27,7 +27,7 @@ func TestMergedTasks(t *testing.T) {
 	want := []struct {
 		task, peer string
 		attempt    int
-	}{{"b", "other", 1}, {"a", "executor", 0}, {"b", "executor", 0}, {"c", "owner", 0}}
+	}{{"a", "executor", 0}, {"b", "other", 1}, {"b", "executor", 0}, {"c", "owner", 0}}
 	if len(rows) != len(want) {
 		t.Fatalf("%d rows: %+v", len(rows), rows)
 	}

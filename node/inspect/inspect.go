@@ -4,8 +4,8 @@
 //
 // [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
 // [history.Book]. gather.go asks all peers and merges their answers. Each attempt is reported
-// once: by the peer that ran it while that peer is linked, and by the job's owner afterwards. In a large cluster,
-// what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
+// once: by the job's owner while that is linked, and by the peer that ran it afterwards (counts.go). In a large
+// cluster, what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
 //
 // In the background it samples what jobs do (sample.go), collects those figures for the jobs that this peer owns
 // (accounts.go), and finds out why they wait (stalls.go, holdings.go).

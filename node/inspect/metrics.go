@@ -53,7 +53,8 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	totals := in.book.Tallies(func(t *history.Tally) {
 		if t.Peer == "" && t.IsOf(raygo.JobID{}) {
 			of(t.Function).addEnded(&functionCount{
-				finished: t.Finished, failed: t.Failed, run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
+				finished: t.Attempts() - t.FailedAttempts(), failed: t.FailedAttempts(),
+				run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
 			}, 1)
 			label := scrape.Label(t.Function)
 			jobsOf[label] = append(jobsOf[label], t.Job)

@@ -14,8 +14,8 @@ import (
 func TestPagesByDigestsAreThoseOfAllAttempts(t *testing.T) {
 	b := historytest.Busy()
 	some := b.Attempts()[4000]
-	for _, restarted := range []bool{false, true} {
-		if restarted {
+	for i, by := range []order{{}, {byDuration: true}, {}} {
+		if i == 2 {
 			b.PeerUp("far", 2)
 		}
 		for _, condition := range []string{
@@ -30,13 +30,14 @@ func TestPagesByDigestsAreThoseOfAllAttempts(t *testing.T) {
 			var want, got []position
 			for _, r := range b.Attempts() {
 				if row := r.Row("self"); r.At() != "far" && plain.meets(&row) {
-					want = append(want, positionOf(&r))
+					want = append(want, by.of(&r))
 				}
 			}
 			slices.SortFunc(want, position.compare)
 			for after, more := (*position)(nil), true; more; {
 				f := *plain
-				l := &taskList{filter: &f, pick: pick{most: f.limit, after: after}, away: map[string]bool{"far": true}}
+				page := pick{order: by, most: f.limit, after: after}
+				l := &taskList{filter: &f, pick: page, away: map[string]bool{"far": true}}
 				l.plan("self")
 				l.ended(b, b.EverEnded())
 				l.cut()

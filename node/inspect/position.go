@@ -8,48 +8,70 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// position orders attempts in a list, the same way at every peer. Started attempts come first,
-// latest start on top, and keep their place when they end. Waiting ones follow, oldest first.
+// An order says where an attempt stands in a list, the same way at every peer. The default is by submission, which
+// never changes, so that pages have each task once however the job goes on.
+type order struct {
+	byDuration bool
+	// now is the time up to which a running attempt is measured, in Unix nanoseconds.
+	now int64
+}
+
+// orderOf returns the order that a question asks for.
+func orderOf(q *ipc.Query) (order, error) {
+	if q.Sort != "" && q.Sort != ipc.SortByDuration {
+		return order{}, raygo.Fail(raygo.CodeRefused, "sort %q: tasks can only be sorted by %s", q.Sort,
+			ipc.SortByDuration)
+	}
+	return order{byDuration: q.Sort != "", now: cmp.Or(q.To, time.Now()).UnixNano()}, nil
+}
+
+// position is an attempt's place in a list. The greatest comes first.
 type position struct {
-	// waits says that the attempt has neither started nor ended.
-	waits   bool
-	at      int64 // of its start or, if it waits, its submission, in Unix nanoseconds
+	at      int64 // the time of submission in Unix nanoseconds, or the duration
 	task    raygo.TaskID
 	attempt uint32
 }
 
-func positionOf(r *history.Attempt) position {
-	p := position{at: cmp.Or(r.Started, r.Ended), task: r.Task, attempt: r.Number} // some fail before they begin
-	if p.at == 0 {
-		p.waits, p.at = true, r.Created
+func (o order) of(r *history.Attempt) position {
+	p := position{at: r.Created, task: r.Task, attempt: r.Number}
+	if o.byDuration {
+		p.at = r.Took(o.now)
 	}
 	return p
 }
 
-func positionOfRow(r *ipc.TaskRow) position {
+func (o order) ofRow(r *ipc.TaskRow) position {
 	task, _ := raygo.ParseTaskID(r.TaskID) // a malformed ID counts as zero
-	k := history.Attempt{
+	return o.of(&history.Attempt{
 		Task: task, Number: uint32(r.Attempt), Created: history.Nanos(r.Created), Started: history.Nanos(r.Started),
 		Ended: history.Nanos(r.Ended),
-	}
-	return positionOf(&k)
+	})
 }
 
-// inOrder sorts the rows of several peers.
-func inOrder(rows []ipc.TaskRow) []ipc.TaskRow {
+// span covers the positions of a block's attempts.
+func (o order) span(d *history.Digest) history.Interval {
+	if o.byDuration {
+		return d.Took
+	}
+	return d.Created
+}
+
+// sorted sorts the rows of several peers.
+func (o order) sorted(rows []ipc.TaskRow) []ipc.TaskRow {
 	type placed struct {
 		at  position
 		row *ipc.TaskRow
 	}
 	all := make([]placed, len(rows))
 	for i := range rows {
-		all[i] = placed{positionOfRow(&rows[i]), &rows[i]}
+		all[i] = placed{o.ofRow(&rows[i]), &rows[i]}
 	}
 	slices.SortFunc(all, func(a, b placed) int { return a.at.compare(b.at) })
 	sorted := make([]ipc.TaskRow, len(rows))
@@ -60,41 +82,25 @@ func inOrder(rows []ipc.TaskRow) []ipc.TaskRow {
 }
 
 func (p position) compare(q position) int {
-	if p.waits != q.waits {
-		if q.waits {
-			return -1
-		}
-		return 1
-	}
 	if p.at != q.at {
-		if (p.at > q.at) != p.waits {
-			return -1
-		}
-		return 1
+		return cmp.Compare(q.at, p.at)
 	}
-	return cmp.Or(bytes.Compare(p.task[:], q.task[:]), cmp.Compare(q.attempt, p.attempt))
+	return cmp.Or(bytes.Compare(q.task[:], p.task[:]), cmp.Compare(q.attempt, p.attempt))
 }
 
 // page encodes a position for the Next field of a list.
-func (p position) page() string {
-	mark := ""
-	if p.waits {
-		mark = "w"
-	}
-	return fmt.Sprintf("%s%d-%s-%d", mark, p.at, p.task, p.attempt)
-}
+func (p position) page() string { return fmt.Sprintf("%d-%s-%d", p.at, p.task, p.attempt) }
 
 // parsePage reads the page that a question asks for; nil is the first one.
 func parsePage(s string) (*position, error) {
 	if s == "" {
 		return nil, nil
 	}
-	text, waits := strings.CutPrefix(s, "w")
-	parts := append(strings.Split(text, "-"), "", "")
+	parts := append(strings.Split(s, "-"), "", "")
 	at, err1 := strconv.ParseInt(parts[0], 10, 64)
 	task, err2 := raygo.ParseTaskID(parts[1])
 	attempt, err3 := strconv.ParseUint(parts[2], 10, 32)
-	p := &position{waits: waits, at: at, task: task, attempt: uint32(attempt)}
+	p := &position{at: at, task: task, attempt: uint32(attempt)}
 	if errors.Join(err1, err2, err3) != nil || p.page() != s {
 		return nil, raygo.Fail(raygo.CodeRefused, "page %q: not valid; use the one at the end of the previous list", s)
 	}
@@ -103,6 +109,7 @@ func parsePage(s string) (*position, error) {
 
 // pick keeps the first attempts after a position, as many as a page has.
 type pick struct {
+	order order
 	// after is the last position of the previous page, or nil for the first page.
 	after *position
 	// most is the size of the page. kept may be longer and unsorted until cut is called.
@@ -120,7 +127,7 @@ type picked struct {
 
 // add offers an attempt for the page. It reports whether the attempt lies past the page's end.
 func (p *pick) add(r *history.Attempt) (full bool) {
-	at := positionOf(r)
+	at := p.order.of(r)
 	if p.after != nil && at.compare(*p.after) <= 0 {
 		return false
 	}

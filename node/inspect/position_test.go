@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// Who pages through a list while tasks begin and end sees each that had begun, once, and in order.
+// Who pages through a list while tasks begin and end sees each once, and in order.
 func TestPagesWhileTasksGoOn(t *testing.T) {
 	r, job := rand.New(rand.NewPCG(1, 2)), raygo.NewJobID()
 	tasks := make([]history.Attempt, 1000)
@@ -30,7 +30,7 @@ func TestPagesWhileTasksGoOn(t *testing.T) {
 		}
 	}
 	goOn(400)
-	had, page, pages := next, "", 0
+	had, page, pages := len(tasks), "", 0
 	seen := map[raygo.TaskID]int{}
 	for last := (*position)(nil); ; pages++ {
 		after, err := parsePage(page)
@@ -72,7 +72,7 @@ func TestPagesWhileTasksGoOn(t *testing.T) {
 }
 
 func TestPagesThatAreNone(t *testing.T) {
-	good := position{waits: true, at: 5, task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), attempt: 3}
+	good := position{at: 5, task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), attempt: 3}
 	if p, err := parsePage(good.page()); err != nil || *p != good {
 		t.Errorf("%+v came back as %+v, %v", good, p, err)
 	}
@@ -90,14 +90,14 @@ func TestConditionsWithoutARow(t *testing.T) {
 	records := []history.Attempt{
 		{Task: task, Function: "f", State: raygo.Running, PID: 7},
 		{Task: task, Parent: task, Function: "g", State: raygo.Finished, Peer: &peer, Started: 1, Ended: 2},
-		{Task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), Function: "f", State: raygo.Failed, Ended: 2},
+		{Task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), Function: "f", State: raygo.Failed, Ended: 2, Retried: true},
 	}
 	for _, column := range []string{
 		"func_name", "state", "error_type", "peer_id", "job_id", "parent_task_id", "worker_pid", "attempt", "depth",
-		"task_id", "number",
+		"task_id", "number", "function", "retried", "rerun",
 	} {
 		for _, value := range []string{
-			"", "f", "RUNNING", "FAILED", "NONE", "self", peer, job.String(), task.String(), "7", "0",
+			"", "f", "RUNNING", "FAILED", "NONE", "self", peer, job.String(), task.String(), "7", "0", "true",
 		} {
 			for _, op := range []string{"=", "!="} {
 				f, err := newFilter[ipc.TaskRow](&ipc.Query{Filters: []string{column + op + value}})

@@ -94,7 +94,7 @@ func bytesOf(v *msg.Value) uint64 {
 func (in *Inspector) objectRow(v *sched.ObjectView, spilled spilledCopies) ipc.ObjectRow {
 	r := ipc.ObjectRow{
 		ObjectID: v.ID.String(), JobID: v.ID.Job().String(), TaskID: v.ID.Task().String(),
-		Refs: v.Refs, TaskPins: v.TaskPins, Contains: v.Contained, FuncName: v.Function,
+		Refs: v.Refs, TaskPins: v.TaskPins, Contains: v.Contained, FuncName: v.Function, Holders: v.Holders,
 	}
 	at := in.locate(v, spilled)
 	r.State, r.PeerID, r.Size, r.CID, r.Mapped = at.state, at.peer, at.size, at.info.CID, at.info.Pins

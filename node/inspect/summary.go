@@ -47,6 +47,8 @@ func (s *summing) add(g ipc.SummaryGroup) {
 		s.Total += n
 	}
 	s.Groups[i].Retries += g.Retries
+	s.Groups[i].Reruns += g.Reruns
+	s.Groups[i].Dependents += g.Dependents
 	s.Groups[i].Bytes += g.Bytes
 	s.Bytes += g.Bytes
 }
@@ -70,13 +72,13 @@ func (in *Inspector) summary(ctx context.Context, q *ipc.Query) (*ipc.Summary, e
 		in.sumObjects(s, job, in.spilledElsewhere(ctx))
 		return s.answer(), nil
 	}
-	live := func(cl *history.Class, function string, states map[string]int, _ time.Duration) {
-		s.add(ipc.SummaryGroup{JobID: cl.Job.String(), FuncName: function, Type: cl.Type(), States: states})
+	live := func(cl *history.Class, r *ipc.FunctionRow) {
+		s.add(ipc.SummaryGroup{JobID: r.JobID, FuncName: r.FuncName, Type: cl.Type(), States: r.States})
 	}
-	in.eachCount(job, live, func(t *history.Tally) {
+	in.eachCount(q, job, live, func(t *history.Tally) {
 		s.add(ipc.SummaryGroup{
 			JobID: t.JobID(), FuncName: t.Function, Type: cmp.Or(t.Type, ipc.NormalTask), States: t.States(),
-			Retries: t.Retries(),
+			Retries: t.Retries, Reruns: t.Reruns, Dependents: t.Dependents,
 		})
 	})
 	return s.answer(), nil
@@ -123,6 +125,9 @@ func (g *gathering) summary(ctx context.Context, a *Asker) (*ipc.Summary, error)
 			s.add(group)
 		}
 	})
+	for i := range s.Groups {
+		settleStates(s.Groups[i].States)
+	}
 	s.Peers = peers
 	return s.answer(), err
 }

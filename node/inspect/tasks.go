@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"time"
@@ -19,7 +18,13 @@ func (in *Inspector) taskRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow], e
 	if err != nil {
 		return nil, err
 	}
-	l := &taskList{in: in, filter: f, pick: pick{most: f.limit}, away: in.linked()}
+	l := &taskList{in: in, filter: f, pick: pick{most: f.limit}}
+	in.state.Lock()
+	l.away = in.answering(q)
+	in.state.Unlock()
+	if l.order, err = orderOf(q); err != nil {
+		return nil, err
+	}
 	if l.after, err = parsePage(q.Page); err != nil {
 		return nil, err
 	}
@@ -57,7 +62,10 @@ type taskList struct {
 	byClass bool
 	// byGroup says that they are met by all attempts of a history.Cohort, or by none.
 	byGroup bool
-	away    map[string]bool // peers that report their own tasks
+	// byOwner says that neither the conditions nor the order depend on what only an executor knows. The owner then
+	// lists the tasks that are at other peers too, so that none is missed on its way there or back.
+	byOwner bool
+	away    map[string]bool // the other peers that are asked
 
 	task   raygo.TaskID // from a task_id filter, if any
 	parent raygo.TaskID // from a parent_task_id filter
@@ -96,8 +104,8 @@ func (l *taskList) take(r *history.Attempt) (full bool) {
 // for the job. A zero job means all.
 func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
 	totals := in.book.Tallies(func(t *history.Tally) {
-		if !away[t.Peer] && t.IsOf(job) {
-			told += t.Finished + t.Failed
+		if !away[t.Keeper] && t.IsOf(job) {
+			told += t.Attempts()
 		}
 	})
 	return totals.Ever, told
@@ -119,9 +127,14 @@ func (l *taskList) unfinished() {
 	in.state.Lock()
 	defer in.state.Unlock()
 	in.core.Placed(func(v *sched.TaskView) {
-		if !v.NoEvents && !l.away[v.Peer] {
-			r := l.record(v)
+		if v.NoEvents || l.away[v.Peer] && (!l.byOwner || v.Keeper != "") {
+			return
+		}
+		r := l.record(v)
+		if !l.byOwner || !l.away[v.Keeper] {
 			l.take(&r)
+		} else if l.admits(&r) { // The owner counts it, but this row says more.
+			l.pick.add(&r)
 		}
 	})
 	l.waits = !l.byClass
@@ -136,6 +149,7 @@ func (l *taskList) unfinished() {
 		for s, tasks := range k.Waiting {
 			r := history.Attempt{
 				Task: raygo.NewTaskID(cl.Job, 0, 0), Class: cl, Function: k.Function, State: raygo.TaskState(s),
+				Rerun: k.Rerun,
 			}
 			if tasks > 0 && l.admits(&r) {
 				l.rows.Total += tasks
@@ -148,7 +162,7 @@ func (l *taskList) unfinished() {
 // waiting takes the tasks that are not placed yet. If they are already counted, it stops when the
 // page is full.
 func (l *taskList) waiting() {
-	if l.byClass && l.last != nil && !l.last.waits { // the page is full of those that began
+	if l.byClass && l.order.byDuration && l.last != nil && l.last.at > 0 { // the page is full of those that began
 		l.more = l.more || l.waits
 		return
 	}
@@ -159,21 +173,25 @@ func (l *taskList) waiting() {
 	in.state.Lock()
 	defer in.state.Unlock()
 	parts := in.core.Parts()
+	slices.Reverse(parts)
 	for i, full := 0, false; i < len(parts); i++ {
 		if full && parts[i].Follows(parts[i-1]) {
-			continue // they are younger
+			continue // they are older
 		}
 		full = false
 		in.core.Unplaced(parts[i], func(v *sched.TaskView) {
-			full = full || !l.parent.IsZero() && v.Parent.IsZero() // a driver's tasks never have a parent
-			if v.NoEvents || full {
+			if !l.parent.IsZero() && v.Parent.IsZero() { // a driver's tasks never have a parent
+				full = true
+				return
+			}
+			if v.NoEvents {
 				return
 			}
 			r := l.record(v)
 			if !l.byClass {
 				l.take(&r)
-			} else if l.admits(&r) {
-				full = l.pick.add(&r)
+			} else if l.admits(&r) && l.pick.add(&r) {
+				full = true
 			}
 		})
 		if (i+1)%(tasksAtOnce/64) == 0 {
@@ -201,7 +219,7 @@ func (l *taskList) ended(b *history.Book, end int) {
 
 // lists reports whether an attempt is of the job asked for, and no other peer reports it.
 func (l *taskList) lists(r *history.Attempt) bool {
-	return (r.Peer == nil || !l.away[*r.Peer]) && (l.job.IsZero() || r.Task.Job() == l.job)
+	return !r.IsLeftTo(l.away) && (l.job.IsZero() || r.Task.Job() == l.job)
 }
 
 // countBlock counts a block by its digest. It reports false, and counts nothing, if the block
@@ -225,10 +243,10 @@ func (l *taskList) countBlock(d *history.Digest) bool {
 			wanted += g.Count
 		}
 	}
-	switch {
+	switch span := l.order.span(d); {
 	case wanted == 0:
-	case l.after != nil && (l.after.waits || d.Began.First > l.after.at): // on pages before this one
-	case l.last != nil && !l.last.waits && d.Began.Last < l.last.at:
+	case l.after != nil && span.First > l.after.at: // on pages before this one
+	case l.last != nil && span.Last < l.last.at:
 		l.more = true
 	default:
 		return false
@@ -251,7 +269,7 @@ func attemptOf(v *sched.TaskView, cl *history.Class) history.Attempt {
 	r := history.Attempt{
 		Task: v.ID, Parent: v.Parent, Class: cl, Function: v.Function, Created: history.Nanos(v.Created),
 		Started: history.Nanos(v.Started), Number: v.Attempt, Depth: int32(v.Depth), PID: int32(v.PID), State: v.State,
-		Actor: v.Actor,
+		Actor: v.Actor, Rerun: v.Rerun,
 	}
 	if v.Peer != "" {
 		peer := v.Peer
@@ -286,19 +304,23 @@ func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 // reasonsAtOnce is how many tasks addReasons handles in one hold of the loop.
 const reasonsAtOnce = 100
 
+// executorColumns are those in which an executor's row of an unfinished task may differ from its owner's.
+var executorColumns = []string{"state", "worker_pid", "start_time", "progress", "reason", "awaits"}
+
 // plan turns conditions into tests on attempts where it can, because building a row takes a hundred
 // times as long. It also notes whether whole classes or groups can be counted at once.
 func (l *taskList) plan(self string) {
 	conditions := l.conditions
-	l.conditions, l.byClass, l.byGroup = nil, true, true
+	l.conditions, l.byClass, l.byGroup, l.byOwner = nil, true, true, !l.order.byDuration
 	for _, c := range conditions {
 		switch c.column {
-		case "func_name", "state", "job_id", "error_type", "peer_id", "worker_pid":
+		case "func_name", "function", "state", "job_id", "error_type", "peer_id", "worker_pid", "retried", "rerun":
 		case "attempt", "depth":
 			l.byClass = false
 		default:
 			l.byClass, l.byGroup = false, false
 		}
+		l.byOwner = l.byOwner && !slices.Contains(executorColumns, c.column)
 		switch { // a malformed ID is harmless: its test matches nothing
 		case c.not:
 		case c.column == "job_id":
@@ -323,6 +345,12 @@ func testOf(c condition, self string) func(*history.Attempt) bool {
 	switch c.column {
 	case "func_name":
 		return func(r *history.Attempt) bool { return r.Function == c.value }
+	case "function":
+		return func(r *history.Attempt) bool { return r.Original() == c.value }
+	case "retried":
+		return func(r *history.Attempt) bool { return strconv.FormatBool(r.Retried) == c.value }
+	case "rerun":
+		return func(r *history.Attempt) bool { return strconv.FormatBool(r.Rerun) == c.value }
 	case "state":
 		return func(r *history.Attempt) bool { return r.State.String() == c.value }
 	case "error_type":
@@ -358,31 +386,4 @@ func testOf(c condition, self string) func(*history.Attempt) bool {
 func isNumber(text string, of func(*history.Attempt) int) func(*history.Attempt) bool {
 	k, err := strconv.Atoi(text)
 	return func(r *history.Attempt) bool { return err == nil && of(r) == k }
-}
-
-// tasks joins the pages of all peers.
-func (g *gathering) tasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
-	if few := g.runningCalls(ctx, a); few != nil {
-		rows, err := few.pageOfTasks(ctx, a)
-		if err == nil && g.heardAll(few) {
-			return rows, nil
-		}
-	}
-	return g.pageOfTasks(ctx, a)
-}
-
-func (g *gathering) pageOfTasks(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
-	found := 0
-	rows, err := gatherRows(ctx, g, a, func(all []ipc.TaskRow) []ipc.TaskRow {
-		all = mergeTasks(all)
-		found = max(found, len(all))
-		return all
-	})
-	if err != nil {
-		return nil, err
-	}
-	if n := len(rows.Rows); n > 0 && (found > n || rows.Next != "") { // some peer has more
-		rows.Next = positionOfRow(&rows.Rows[n-1]).page()
-	}
-	return rows, nil
 }

@@ -319,6 +319,18 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 19)
 		w.bool(m.Claim)
 	}
+	if m.Rerun {
+		w.key(at, 20)
+		w.bool(m.Rerun)
+	}
+	if m.LastError {
+		w.key(at, 21)
+		w.bool(m.LastError)
+	}
+	if m.LastCrash {
+		w.key(at, 22)
+		w.bool(m.LastCrash)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -368,6 +380,12 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.Unlogged = r.bool()
 		case 19:
 			m.Claim = r.bool()
+		case 20:
+			m.Rerun = r.bool()
+		case 21:
+			m.LastError = r.bool()
+		case 22:
+			m.LastCrash = r.bool()
 		default:
 			r.fail()
 		}

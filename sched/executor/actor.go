@@ -304,7 +304,7 @@ func (h *actor) yield(e *msg.Yield) {
 	item := e.Report(a.Award)
 	if a == h.creation {
 		if a.guest {
-			a.record(raygo.Finished, msg.Value{}, true)
+			a.record(raygo.Finished, msg.Value{}, nil)
 		}
 		a.serves, item.PID = true, h.w.pid
 		a.class.job.serving++

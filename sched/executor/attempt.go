@@ -313,26 +313,13 @@ func (a *attempt) end(r msg.TaskResult) {
 		switch r.Status {
 		case raygo.StatusNotStarted:
 		case raygo.StatusOK:
-			a.record(raygo.Finished, msg.Value{}, true)
+			a.record(raygo.Finished, msg.Value{}, nil)
 		default:
-			a.record(raygo.Failed, failureOf(&r), false)
+			a.record(raygo.Failed, failureOf(&r), &r)
 		}
 	}
 	a.class.x.host.Report(r) // It may ask which process has the attempt.
 	a.forget()
-}
-
-// failureOf returns the failure to record for a result, or zero if it has none.
-func failureOf(r *msg.TaskResult) msg.Value {
-	switch {
-	case len(r.Outcomes) > 0 && !r.Outcomes[0].IsCheckpoint():
-		return r.Outcomes[0].Value
-	case r.Failure != nil:
-		return msg.Fail(r.Failure)
-	case r.Status == raygo.StatusCancelled:
-		return msg.Fail(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
-	}
-	return msg.Value{}
 }
 
 // forget marks the attempt as over, and takes it out of its job and its class's queue. It reports
@@ -348,27 +335,4 @@ func (a *attempt) forget() {
 		a.class.rerank()
 	}
 	delete(a.class.job.attempts, a.Task)
-}
-
-// record adds another peer's attempt to this peer's history. An owner records its own.
-func (a *attempt) record(state raygo.TaskState, failure msg.Value, final bool) {
-	cl := a.class
-	if a.serves {
-		return
-	}
-	if state == raygo.Finished {
-		cl.job.finished++
-	} else {
-		cl.job.failed++
-	}
-	e := cl.x.records.New()
-	*e = msg.Ended{
-		Task: a.Task, Parent: a.Parent, Job: cl.job.id, Function: cl.function, Class: cl.id,
-		Attempt: a.Attempt, Depth: int(a.Depth), State: state, Failure: failure, Final: final, Args: a.Args,
-		Created: msg.When(a.Created), Started: msg.When(a.started), Ended: cl.x.step.Now,
-	}
-	if w := a.worker; w != nil {
-		e.PID, e.Worker, e.Actor = w.pid, w.id, w.actorID()
-	}
-	cl.x.step.Emit(e)
 }

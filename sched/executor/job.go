@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,9 @@ import (
 type Job struct {
 	x  *Executor
 	id raygo.JobID
+
+	// owner is the latest peer that was known to own the job.
+	owner string
 
 	// user is whose job this is. Its tasks may run in the bundles of other jobs of that user, or of
 	// formerUser: see msg.JobBelongs.
@@ -88,7 +92,7 @@ type Job struct {
 func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 	local := owner == x.cfg.Self
 	j := &Job{
-		x: x, id: id, local: local, program: local, pileFactor: 1,
+		x: x, id: id, owner: owner, local: local, program: local, pileFactor: 1,
 		attempts: map[raygo.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
 	}
 	x.jobs[id] = j
@@ -99,7 +103,7 @@ func (x *Executor) Open(id raygo.JobID, owner string) *Job {
 // SetOwner gives the job to another owner, or to none that can be reached. What runs goes on.
 // Calls, offers and leases end, and attempts that wait for the last owner's Proceed go back.
 func (j *Job) SetOwner(owner string) {
-	j.local = owner == j.x.cfg.Self
+	j.owner, j.local = cmp.Or(owner, j.owner), owner == j.x.cfg.Self
 	j.withdrawRequests(everyHolding)
 	for _, cl := range j.classes {
 		cl.dismissOwner()
@@ -128,7 +132,7 @@ func (j *Job) End(reason string, force bool) {
 	why := msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))
 	for _, a := range j.sorted() {
 		if a.guest {
-			a.record(raygo.Failed, why, true)
+			a.record(raygo.Failed, why, nil)
 		}
 		a.forget()
 	}

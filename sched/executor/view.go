@@ -38,6 +38,10 @@ type TaskView struct {
 	// Peer is the other peer that has the task. It is "" if the task is here or has no place.
 	Peer string
 
+	// Rerun and Keeper are as in msg.Ended.
+	Rerun  bool
+	Keeper string
+
 	// Foreign says that the task runs here for an owner at another peer.
 	Foreign bool
 
@@ -58,6 +62,7 @@ func (a *attempt) view() TaskView {
 		ID: a.Task, Parent: a.Parent, Job: cl.job.id, Function: cl.function, Class: cl.id, Attempt: a.Attempt,
 		Depth: int(a.Depth), State: a.state, Foreign: a.guest, NoEvents: cl.opts.NoEvents,
 		Created: msg.When(a.Created), Started: msg.When(a.started), Given: msg.When(a.started),
+		Rerun: a.Rerun, Keeper: a.keeper(),
 	}
 	if w := a.worker; w != nil {
 		v.Worker, v.PID, v.Actor, v.Serves = w.id, w.pid, w.actorID(), a.serves

@@ -71,7 +71,10 @@ func (t *Task) takeBack() {
 func (t *Task) Assignment(a *msg.Assigned) {
 	*a = msg.Assigned{
 		Task: t.ID, Parent: t.Parent, Attempt: t.Attempt, Award: t.Award, Depth: t.Depth, Args: t.Args,
-		Created: t.Created,
+		Created: t.Created, Rerun: t.Rebuilt,
+	}
+	if limit := t.options().MaxRetries; t.Attempt > 0 {
+		a.LastError, a.LastCrash = !within(t.Errors, limit), !within(t.Crashes, limit)
 	}
 	var sent map[*Object]bool // A call may have one ref many times, and needs its bytes once.
 	if len(t.Deps) > fewArguments {
@@ -163,7 +166,7 @@ func (t *Task) succeed(from string, outs []msg.Outcome) {
 	t.recovery().keepLineage(t, outs, msg.Value{})
 	t.settle(msg.Value{})
 	t.leaveTree()
-	s.Finished++
+	t.countEnd(&s.Finished)
 	results.finish(t, from, outs)
 }
 

@@ -130,7 +130,7 @@ func (t *Task) serve(on bool) {
 func (a *Actor) constructed(repr []byte) {
 	s, t := a.job, a.creation
 	t.recordEnd(msg.Value{}, true)
-	s.Finished++
+	t.countEnd(&s.Finished)
 	t.serve(true)
 	a.Peer, a.Repr = t.At, string(repr[:min(len(repr), maxRepr)])
 	if t.options().MaxRetries == 0 && !a.Saves() { // the worker has borrowed what it keeps

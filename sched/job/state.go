@@ -92,6 +92,9 @@ type State struct {
 	// them has a record.
 	rebuilding map[raygo.TaskID]map[uint32]bool
 
+	// reruns has the unfinished tasks that are Rebuilt.
+	reruns map[*Task]bool
+
 	// out collects the results of the entry that is being applied. quiet is set during Replay,
 	// whose results nobody reads, so that none are collected.
 	out   []Result
@@ -131,7 +134,7 @@ type Progress struct {
 	// setbacks counts how often an object has lost its value or its last copy. No snapshot has it.
 	setbacks uint64
 
-	// Finished and Failed count the tasks that have succeeded and failed so far.
+	// Finished and Failed count the tasks that have succeeded and failed so far. See Task.countEnd.
 	Finished, Failed int
 
 	// Kept counts the objects whose Object.Kept is set.
@@ -194,7 +197,7 @@ func New(id raygo.JobID) *State {
 		ID: id, plain: true,
 		procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
 		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
-		groups:   newGroups(),
+		groups: newGroups(), reruns: map[*Task]bool{},
 		copiesAt: map[string]map[raygo.ObjectID]*Object{}, rebuilding: map[raygo.TaskID]map[uint32]bool{},
 		actors: map[raygo.TaskID]*Actor{}, named: map[actorName]*Actor{}, created: map[raygo.TaskID][]*Actor{},
 	}

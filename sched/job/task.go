@@ -223,6 +223,9 @@ func (t *Task) count(n int) {
 	t.Class().Pending += n
 	s.Load.Calls += n
 	s.Load.Args += args
+	if t.Rebuilt {
+		s.noteRerun(t, n > 0)
+	}
 	if t.Excess {
 		s.Excess.Calls += n
 		s.Excess.Args += args
@@ -327,7 +330,7 @@ func (t *Task) Values() (vs []msg.Resolved) {
 func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	r.Task, r.Parent, r.Job, r.Function = t.ID, t.Parent, t.job.ID, t.Class().Function
 	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), msg.When(t.Created), t.Args
-	r.State, r.Final = raygo.Finished, t.Settled
+	r.State, r.Final, r.Rerun = raygo.Finished, t.Settled, t.Rebuilt
 	if t.actor != nil {
 		r.Actor = t.actor.ID
 	}
@@ -349,7 +352,7 @@ func (t *Task) recordEnd(v msg.Value, final bool) {
 		r := t.job.overs.New()
 		r.Task = t
 		t.Record(&r.Record, v)
-		r.Record.Final = final
+		r.Record.Final, r.Record.Retried = final, !final
 		t.job.emit(r)
 	}
 }
@@ -396,7 +399,7 @@ func (t *Task) endInFailure(v msg.Value, fate childrenFate) {
 	}
 	t.recovery().keepLineage(t, nil, v)
 	t.settle(v)
-	t.job.Failed++
+	t.countEnd(&t.job.Failed)
 	t.results().fail(t, v)
 	if t.child != nil && fate == cancelChildren && (t.Cancel == nil || !t.Cancel.Alone) {
 		t.abandonChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function))

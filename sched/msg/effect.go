@@ -161,7 +161,13 @@ type Ended struct {
 	Started time.Time
 	Ended   time.Time
 	// Final says that no further attempt of the task follows.
-	Final  bool
+	Final bool
+	// Retried says that the attempt has failed and that another follows. Rerun says that the task had ended before,
+	// and ran again for a lost result. The attempt with neither gives the task its state.
+	Retried, Rerun bool
+	// Keeper is the other peer whose record of the attempt counts, if this one does not: the job's owner for what an
+	// executor has run for it, and the executor for an attempt that began privately.
+	Keeper string
 	Args   []byte
 	Values []Resolved
 	// Needs is set, instead of Class, for a private call of another peer: see [Sample].

@@ -169,6 +169,12 @@ type Assigned struct {
 
 	// Claim says that the call may also have been sent on a route. It must run only once.
 	Claim bool `cbor:"19,keyasint,omitempty"`
+
+	// These serve only the executor's history, which is read once the owner has gone. Rerun is as in [Ended].
+	// LastError and LastCrash say that earlier attempts have used up the retries for that cause.
+	Rerun     bool `cbor:"20,keyasint,omitempty"`
+	LastError bool `cbor:"21,keyasint,omitempty"`
+	LastCrash bool `cbor:"22,keyasint,omitempty"`
 }
 
 // Proceed tells an executor that the job's log has committed the awards of tasks that were Unlogged. It is not

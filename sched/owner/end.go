@@ -35,6 +35,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 		r.Final = true
 		attempt, _ := o.here.Attempt(t.ID)
 		o.task(t).isRecorded = attempt.Foreign // It has begun privately, so the executor here records its end.
+		o.task(t).endedPrivately = o.task(t).isAdopted
 		o.task(t).over(r)
 	}
 	stopping = o.openCancels()

@@ -50,7 +50,7 @@ func (o *Owner) recordSample(from string, sample *msg.Sample, c *msg.PastCall, s
 	e := &msg.Ended{
 		Task: c.Task, Parent: c.Parent, Job: o.State.ID, Function: sample.Function, Needs: &sample.Needs,
 		Depth: int(c.Depth), Peer: peer, PID: c.PID, State: raygo.Finished, Failure: c.Failure, Final: true,
-		Created: msg.When(c.Created + skew), Ended: msg.When(c.Ended + skew),
+		Created: msg.When(c.Created + skew), Ended: msg.When(c.Ended + skew), Keeper: peer,
 	}
 	if c.Actor != nil {
 		e.Actor = *c.Actor
@@ -138,7 +138,7 @@ func (t *task) adopt(r *msg.Submit) (interrupted *job.Task) {
 	if p.Peer == "" || s.Phase() != job.Placing {
 		return nil
 	}
-	t.wasPrivate = true
+	t.wasPrivate, t.isAdopted = true, true
 	a := s.Actor()
 	switch {
 	case a == nil:

@@ -53,6 +53,9 @@ type task struct {
 	// wasPrivate says that the first attempt may have begun before the task was published. isRecorded says that this
 	// peer's executor has recorded the attempt that has just ended, for that reason.
 	wasPrivate, isRecorded bool
+	// isAdopted says that an executor has the task as a private attempt. endedPrivately says that it has recorded the
+	// end of that attempt as the one that counts: see msg.Ended.Keeper.
+	isAdopted, endedPrivately bool
 
 	// trueParent is set while the state has the task under the actor of its parent: see foster.
 	trueParent *raygo.TaskID
@@ -189,7 +192,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 		own := *r
 		own.Award, r = award, &own
 		if t := o.State.Task(r.Task); t != nil {
-			o.task(t).isRecorded = peer == o.g.cfg.Self && r.Status != raygo.StatusNotStarted
+			hasRun := r.Status != raygo.StatusNotStarted
+			o.task(t).isRecorded = hasRun && peer == o.g.cfg.Self
+			o.task(t).endedPrivately = hasRun && wasPrivate && r.Status != raygo.StatusDied
 		}
 	}
 	r = o.takeConfirmation(peer, r)
@@ -267,6 +272,7 @@ func (t *task) report() *msg.TaskResult {
 
 // left tells the dispatcher that the task's executor no longer has it.
 func (t *task) left() {
+	t.isAdopted = false
 	if t.memo != loaded { // The dispatcher has never had that one.
 		t.class.dispatcher.Left(&t.Ticket, t.state.ID, t.peer, t.report())
 	}
@@ -305,10 +311,13 @@ func (t *task) over(e *msg.Ended) {
 			t.unfoster()
 		}
 	}
+	if t.endedPrivately {
+		e.Keeper = e.Peer
+	}
 	if !t.isRecorded {
 		o.g.step.Emit(e)
 	}
-	t.isRecorded = false
+	t.isRecorded, t.endedPrivately = false, false
 }
 
 // stop tells a task's executor to stop it. If the executor has not reported within CancelGrace, or

@@ -17,6 +17,7 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 	v := executor.TaskView{
 		ID: t.ID, Parent: t.Parent, Job: o.State.ID, Function: cl.state.Function, Class: cl.id, Attempt: t.Attempt,
 		Depth: int(t.Depth), Created: msg.When(t.Created), NoEvents: cl.state.Options.NoEvents, Serves: t.Serves,
+		Rerun: t.Rebuilt,
 	}
 	if a := t.Actor(); a != nil {
 		v.Actor = a.ID
@@ -35,6 +36,9 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 		}
 	case t.At != "":
 		v.State, v.Peer, v.Given = raygo.SubmittedToWorker, t.At, msg.When(notes.Sent)
+		if notes.isAdopted {
+			v.Keeper = t.At
+		}
 	case notes.Queued() || cl.backingOff[notes]:
 		v.State = raygo.PendingNodeAssignment
 	}

@@ -18,7 +18,8 @@ type Decision struct {
 	// Winner is the ID of the peer that got the task, or "" for this peer.
 	Winner string
 
-	// Reason says why, in words that follow "because".
+	// Reason says why, in words that follow "because". It is empty for the ordinary choice, which weighs the bids by
+	// the task's strategy.
 	Reason string
 
 	// Bids are the estimates of some peers that had room. Another peer that won comes first, and
@@ -32,7 +33,6 @@ type Decision struct {
 
 // The reasons of decisions.
 const (
-	whyBestBid = "it made the best bid"
 	whyRetry   = "an earlier attempt has failed, and it was the best of the peers left to try"
 	whyAhead   = "the task is short, and could queue behind others there"
 	whyFar     = "its high latency cost less than a wait for a nearer peer"

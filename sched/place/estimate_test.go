@@ -116,7 +116,7 @@ func TestDecisionsAreBounded(t *testing.T) {
 	r := newRig(t, 0, raygo.Strategy{})
 	r.push(maxDecisions + 1)
 	for _, k := range r.tasks {
-		r.cl.decide(&k.Ticket, &r.cl.here, whyBestBid)
+		r.cl.decide(&k.Ticket, &r.cl.here, "")
 	}
 	if _, kept := r.pl.Explain(r.tasks[0].id); kept || len(r.pl.decisions) != maxDecisions {
 		t.Errorf("%d decisions are kept; the first one: %v", len(r.pl.decisions), kept)

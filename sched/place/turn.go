@@ -291,7 +291,7 @@ func (cl *Class) nearTarget(t *ready.Ticket, fits bool) *target {
 		return nil
 	}
 	if to := cl.choose(t, fits); to != nil {
-		cl.decide(t, to, whyBestBid)
+		cl.decide(t, to, "")
 		return to
 	}
 	if isPooled(t) {

@@ -20,7 +20,7 @@ const maxLine = 64 << 20
 
 // Version is the version of the recordings that this release writes. It rises with each release that adds
 // events or fields. A transcript that does not begin with versionLine is of version 1.
-const Version = 6
+const Version = 7
 
 const versionLine = "# raygo recording "
 

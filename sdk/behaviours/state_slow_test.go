@@ -30,10 +30,10 @@ func TestPagesOfTasks(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range rows.Rows {
-			if seen[r.TaskID] || r.Started.After(last) {
-				t.Fatalf("page %d has %+v, after one that started at %s", pages, r, last)
+			if seen[r.TaskID] || r.Created.After(last) {
+				t.Fatalf("page %d has %+v, after one that was submitted at %s", pages, r, last)
 			}
-			seen[r.TaskID], last = true, r.Started
+			seen[r.TaskID], last = true, r.Created
 		}
 		if rows.Total != 200+pages {
 			t.Errorf("page %d is of %d rows", pages, rows.Total)

@@ -298,6 +298,8 @@ type Query struct {
 
 	// Page continues a list of tasks, or output. It is Next of the previous answer.
 	Page string `cbor:"8,keyasint,omitempty"`
+	// Sort orders a list of tasks. It is SortByDuration, or empty for the latest submission first.
+	Sort string `cbor:"14,keyasint,omitempty"`
 	// From and To are the time range of a stream or a series. Width is the number of columns to
 	// draw it in.
 	From  time.Time `cbor:"9,keyasint,omitempty"`
@@ -311,6 +313,9 @@ type Query struct {
 
 	// TaskOf is the job of the task that asks, if a task does. Its peer sets it for the peers that it asks in turn.
 	TaskOf string `cbor:"13,keyasint,omitempty"`
+
+	// Client is the client that gathers the answer, if one does. It cannot ask other clients.
+	Client string `cbor:"15,keyasint,omitempty"`
 
 	// Drain is for QueryDrain.
 	Drain *DrainRequest `cbor:"58,keyasint,omitempty"`
@@ -327,6 +332,9 @@ type Query struct {
 	// Upgrade is for QueryUpgrade.
 	Upgrade *Upgrade `cbor:"33,keyasint,omitempty"`
 }
+
+// SortByDuration is the Sort that puts the longest attempt first.
+const SortByDuration = "duration"
 
 // The operations of a Query and what the Answer's body is.
 const (

@@ -12,6 +12,8 @@ type Functions struct {
 	Rows  []FunctionRow `cbor:"2,keyasint" json:"functions"`
 	Total int           `cbor:"3,keyasint" json:"total"` // functions; Rows may have fewer
 	Peers Asked         `cbor:"4,keyasint" json:"peers"`
+	// All has the sum of all functions' counts, without their times and failures.
+	All FunctionRow `cbor:"5,keyasint" json:"all"`
 }
 
 // Names of the groups that collect whatever exceeds the limits.
@@ -20,8 +22,8 @@ const (
 	OtherFailures  = "OTHERS"
 )
 
-// FunctionRow counts the tasks of one function in one job. As in lists, an attempt that was retried
-// counts as FAILED.
+// FunctionRow counts the tasks of one function in one job. States has each task once, however many
+// attempts it took.
 type FunctionRow struct {
 	// JobID is "" for the jobs that ended so long ago that they are counted together.
 	JobID string `cbor:"1,keyasint" json:"job_id"`
@@ -30,14 +32,36 @@ type FunctionRow struct {
 	States   map[string]int `cbor:"3,keyasint" json:"state_counts"`
 	Rate     float64        `cbor:"4,keyasint,omitempty" json:"per_second"` // ended per second, over the last 10 s
 	Run      Histogram      `cbor:"5,keyasint" json:"run"`                  // how long attempts ran
-	Wait     Histogram      `cbor:"6,keyasint" json:"wait"`                 // from submission to start
+	Wait     Histogram      `cbor:"6,keyasint" json:"wait"`                 // from submission to the first start
 	Failures []FailureGroup `cbor:"7,keyasint,omitempty" json:"failures,omitempty"`
 	// Ran is the total run time so far of the running attempts.
 	Ran time.Duration `cbor:"8,keyasint,omitempty" json:"running_ns"`
-	// Retries counts ended attempts other than first ones. Each replaced a FAILED attempt.
+	// Retries counts the failed attempts that another followed.
 	Retries int `cbor:"9,keyasint,omitempty" json:"retries"`
 	// Stopped counts the FAILED tasks that were unfinished when their job ended.
 	Stopped int `cbor:"10,keyasint,omitempty" json:"stopped"`
+	// Reruns counts how often a task has run again for a lost result, and Rerunning the tasks that are to do so now.
+	Reruns    int `cbor:"11,keyasint,omitempty" json:"reruns"`
+	Rerunning int `cbor:"12,keyasint,omitempty" json:"rerunning"`
+	// Dependents counts the FAILED tasks that failed only because an argument did.
+	Dependents int `cbor:"13,keyasint,omitempty" json:"failed_by_argument"`
+}
+
+// AddCounts adds the counts of another row, but not its histograms and failures.
+func (r *FunctionRow) AddCounts(o *FunctionRow) {
+	if r.States == nil {
+		r.States = map[string]int{}
+	}
+	for state, tasks := range o.States {
+		r.States[state] += tasks
+	}
+	r.Rate += o.Rate
+	r.Ran += o.Ran
+	r.Retries += o.Retries
+	r.Stopped += o.Stopped
+	r.Reruns += o.Reruns
+	r.Rerunning += o.Rerunning
+	r.Dependents += o.Dependents
 }
 
 // FailureGroup is a set of failures whose messages differ only in numbers.
@@ -54,6 +78,9 @@ type FailureGroup struct {
 	// The task that failed first, if those of this group only failed because an argument did.
 	CauseTaskID   string `cbor:"7,keyasint,omitempty" json:"cause_task_id,omitempty"`
 	CauseFuncName string `cbor:"8,keyasint,omitempty" json:"cause_func_name,omitempty"`
+	// These are as in a TaskRow. A group with neither is of tasks that have failed.
+	Retried bool `cbor:"9,keyasint,omitempty" json:"retried"`
+	Rerun   bool `cbor:"10,keyasint,omitempty" json:"rerun"`
 }
 
 // Histogram counts durations in buckets that are a quarter of a power of two wide.

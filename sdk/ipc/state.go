@@ -32,7 +32,7 @@ type Asked struct {
 // MaxMissing bounds Asked's Missing.
 const MaxMissing = 10
 
-// TaskRow is one attempt of a task.
+// TaskRow is one attempt of a task. The task's state is that of the attempt which is neither Retried nor a Rerun.
 type TaskRow struct {
 	TaskID       string             `cbor:"1,keyasint" json:"task_id"`
 	Attempt      int                `cbor:"2,keyasint" json:"attempt"`
@@ -54,7 +54,8 @@ type TaskRow struct {
 	Depth        int                `cbor:"18,keyasint,omitempty" json:"depth"`
 	// ErrorStack is the stack of a panic. It is set only when one task is queried.
 	ErrorStack string `cbor:"19,keyasint,omitempty" json:"error_stack,omitempty"`
-	// The task that failed first, if this one only failed because an argument of it did.
+	// The task that failed first, if this one only failed because an argument of it did. In a chain of such tasks,
+	// each names the one at its beginning.
 	CauseTaskID   string `cbor:"20,keyasint,omitempty" json:"cause_task_id,omitempty"`
 	CauseFuncName string `cbor:"21,keyasint,omitempty" json:"cause_func_name,omitempty"`
 	// Number is the task's position among the calls of the process that submitted it.
@@ -63,6 +64,16 @@ type TaskRow struct {
 	ActorID string `cbor:"23,keyasint,omitempty" json:"actor_id,omitempty"`
 	// GroupID is the placement group in which it takes its resources.
 	GroupID string `cbor:"24,keyasint,omitempty" json:"placement_group_id,omitempty"`
+	// Retried says that the attempt has failed, and that another followed. Rerun says that the task had ended
+	// before, and ran again for a lost result.
+	Retried bool `cbor:"25,keyasint,omitempty" json:"retried"`
+	Rerun   bool `cbor:"26,keyasint,omitempty" json:"rerun"`
+	// Function is the name of the task's function. FuncName differs from it if the call has a name of its own.
+	Function string `cbor:"27,keyasint,omitempty" json:"function"`
+	// Exception is the class that begins ErrorMessage, such as ValueError, if a Python task has raised one.
+	Exception string `cbor:"28,keyasint,omitempty" json:"exception,omitempty"`
+	// IsCopy says that the row of another peer counts instead, if there is one.
+	IsCopy bool `cbor:"29,keyasint,omitempty" json:"-"`
 	// Awaits are some of the tasks that it has been waiting for in a get, if its worker says so.
 	Awaits []string `cbor:"30,keyasint,omitempty" json:"awaits,omitempty"`
 }
@@ -88,7 +99,7 @@ type ObjectRow struct {
 	Mapped   int `cbor:"11,keyasint" json:"mapped"`
 
 	FuncName string `cbor:"12,keyasint,omitempty" json:"func_name"`
-	// Holders lists the peers with a copy. It is set only by QueryObject and QueryLocations.
+	// Holders lists the peers with a copy.
 	Holders []string `cbor:"13,keyasint,omitempty" json:"holders,omitempty"`
 }
 
@@ -322,8 +333,10 @@ type SummaryGroup struct {
 	Type     string         `cbor:"3,keyasint,omitempty" json:"type"`
 	Bytes    int64          `cbor:"4,keyasint,omitempty" json:"bytes,omitempty"`
 	JobID    string         `cbor:"5,keyasint,omitempty" json:"job_id,omitempty"` // if the Query asks for detail
-	// Retries counts the ended attempts in States that were not their task's first.
-	Retries int `cbor:"6,keyasint,omitempty" json:"retries,omitempty"`
+	// These are as in a FunctionRow.
+	Retries    int `cbor:"6,keyasint,omitempty" json:"retries,omitempty"`
+	Reruns     int `cbor:"7,keyasint,omitempty" json:"reruns,omitempty"`
+	Dependents int `cbor:"8,keyasint,omitempty" json:"failed_by_argument,omitempty"`
 }
 
 // Explanation is the answer to QueryExplain: why a task is where it is, or why

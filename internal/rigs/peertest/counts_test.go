@@ -34,7 +34,7 @@ func TestFunctionsTellTasksFromAttempts(t *testing.T) {
 		for _, r := range f.Rows {
 			failed, retries, ran = failed+r.States["FAILED"], retries+r.Retries, ran+r.Ran
 		}
-		return failed == 6 && retries == 4 && ran > 0
+		return failed == 2 && retries == 4 && ran > 0
 	})
 	for number := 1; number <= 3; number++ {
 		var tasks ipc.Rows[ipc.TaskRow]

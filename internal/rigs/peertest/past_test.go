@@ -143,7 +143,7 @@ func TestAJobIsSeenAfterItsPeersAreGone(t *testing.T) {
 		t.Helper()
 		opts := []cmp.Option{
 			// of an attempt elsewhere, they are by the owner's clock
-			cmpopts.IgnoreFields(ipc.TaskRow{}, "Created", "Started", "Ended"),
+			cmpopts.IgnoreFields(ipc.TaskRow{}, "Created", "Started", "Ended", "IsCopy"),
 			cmpopts.SortSlices(func(a, b ipc.TaskRow) bool { return a.TaskID < b.TaskID }),
 			cmpopts.SortSlices(func(a, b ipc.FunctionRow) bool { return a.FuncName < b.FuncName }),
 		}

@@ -105,7 +105,7 @@ function Calls({ id }) {
     <div class="head"><h2>Latest calls</h2><a href=${to('tasks', '', { filter })}>All ${count(list.total)}</a></div>
     <div class="sheet scroll"><table><tbody>${list.rows.map((r) => html`<tr key=${`${r.task_id} ${r.attempt}`}>
       <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td>
-      <td><${State} state=${r.state} type=${r.type} /></td>
+      <td><${State} of=${r} /></td>
       <td class="num">${known(r.start_time) && known(r.end_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time)} />`}</td></tr>`)}</tbody></table></div>
   </section>`;
 }

@@ -3,9 +3,10 @@
 
 import { Component, html, render, useEffect, useRef } from './ui.js';
 import { applyTheme, setTheme, theme } from './colors.js';
-import { listen, live, now, old, recorded } from './data.js';
+import { expired, listen, live, now, old, recorded } from './data.js';
 import { ago, clock, count, day, exact, known } from './format.js';
 import { handleKeys, keys } from './keys.js';
+import { isGone } from './parts.js';
 import { change, go, job, route, to } from './route.js';
 import { actors } from './actors.js';
 import { charts } from './charts.js';
@@ -51,7 +52,7 @@ function JobChoice() {
   const shown = rows.filter((j, i) => i < maxJobs || j.job_id === job.value);
   const missing = job.value && !shown.some((j) => j.job_id === job.value);
   if ((rows.length === 0 || recorded) && !job.value) return null;
-  const choose = ({ target }) => (['task', 'actors', 'groups'].includes(route.value.view) && route.value.id ? go('overview', '', { job: target.value }) : change({ job: target.value, page: '' }));
+  const choose = ({ target }) => (['task', 'actors', 'groups'].includes(route.value.view) && route.value.id ? go('overview', '', { job: target.value }) : change({ job: target.value, page: '', from: '', to: '' }));
   return html`<select aria-label="Job" value=${job.value} onChange=${choose}>
     <option value="">All jobs</option>
     ${missing && html`<option value=${job.value}>${job.value}</option>`}
@@ -65,8 +66,9 @@ function PeersNow() {
   if (!nodes) return null;
   if (old.value) return html`<a class="alive unknown" href=${to('peers')}>${count(nodes.total)} peers at ${clock(old.value)}</a>`;
   const alive = nodes.rows.filter((n) => n.alive).length;
-  return html`<a class="alive ${alive < nodes.total ? 'some' : ''}" href=${to('peers')}>
-    ${alive < nodes.total ? `${count(alive)} of ${count(nodes.total)}` : count(alive)} ${nodes.total === 1 ? 'peer' : 'peers'}
+  const total = nodes.total - nodes.rows.filter((n) => !n.alive && isGone(n)).length;
+  return html`<a class="alive ${alive < total ? 'some' : ''}" href=${to('peers')}>
+    ${alive < total ? `${count(alive)} of ${count(total)}` : count(alive)} ${total === 1 ? 'peer' : 'peers'}
   </a>`;
 }
 
@@ -91,7 +93,7 @@ function Problem() {
     : since ? `No response since ${clock(since)} (${ago(since, Date.now())}). The data shown is from then.` : 'Some data is missing.';
   return html`<div class="problem">
     <b>${says}</b>
-    ${' '}<span role="alert">${(live.problem.value || 'The peer is not responding').replace(/\.$/, '')}. The page reconnects automatically.</span>
+    ${' '}<span role="alert">${(live.problem.value || 'The peer is not responding').replace(/\.$/, '')}.${!expired.value && ' The page reconnects automatically.'}</span>
   </div>`;
 }
 

@@ -15,8 +15,8 @@ function outcome(r) {
   return said.join(', ') || 'Nothing to cancel';
 }
 
-/** Cancel is a button that ends what id names, after a question. */
-export function Cancel({ id, what, children }) {
+/** Cancel is a button that ends what id names, after a question. Its answer stays open when that is over. */
+export function Cancel({ id, what, over, children }) {
   const dialog = useRef();
   const done = useSignal('');
   const busy = useSignal(false);
@@ -33,7 +33,7 @@ export function Cancel({ id, what, children }) {
     busy.value = false;
   };
   return html`
-    <button type="button" class="danger" onClick=${() => { done.value = ''; dialog.current.showModal(); }}>Cancel</button>
+    ${!over && html`<button type="button" class="danger" onClick=${() => { done.value = ''; dialog.current.showModal(); }}>Cancel</button>`}
     <dialog ref=${dialog} aria-label=${`Cancel ${what}`}>
       ${done.value ? html`<p role="status">${done.value}.</p><form method="dialog"><button>Close</button></form>` : html`
         <h2>Cancel ${what}?</h2>

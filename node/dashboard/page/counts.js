@@ -30,6 +30,12 @@ export function grouped(rows) {
 /** byFunction has one row for each function that is known. */
 export const byFunction = grouped(() => live.functions.value?.functions ?? []);
 
+/** total is what the peers count of all functions: sum's figures, and the answer's others. */
+export const total = computed(() => {
+  const all = live.functions.value?.all ?? {};
+  return { ...all, ...sum(all.state_counts) };
+});
+
 function together(name, parts) {
   const counts = {};
   for (const part of parts) {
@@ -39,10 +45,7 @@ function together(name, parts) {
   return {
     name,
     parts,
-    of: sum(counts, add('retries')),
-    retries: add('retries'),
-    busy: counts.RUNNING ?? 0, // without those that wait inside
-    ran: add('running_ns'), // how long they have run, added up
+    of: sum(counts),
     rate: add('per_second'),
     run: merge(parts.map((part) => part.run)),
     wait: merge(parts.map((part) => part.wait)),

@@ -8,6 +8,9 @@ import { job } from './route.js';
 
 export { recorded };
 
+/** expired says that the token in the address is refused: trying again is of no use. */
+export const expired = signal(false);
+
 /** get asks for a path such as api/jobs. It throws an Error that says what to do. */
 export async function get(path, options) {
   if (recorded) return look(path);
@@ -16,8 +19,10 @@ export async function get(path, options) {
     answer = await fetch(path, options);
   } catch (err) {
     if (err.name === 'AbortError') throw err;
-    throw new Error('Connection lost. If it does not come back, run raygo dashboard again.');
+    throw new Error('Connection lost. If raygo dashboard has ended, run it again and open the address that it prints.');
   }
+  expired.value = answer.status === 401;
+  if (expired.peek()) throw new Error('This address has expired. Open the one that raygo dashboard has printed last.');
   const body = await answer.json().catch(() => null);
   if (answer.ok && body !== null) return body;
   throw new Error(body?.error ?? `${path} returned ${answer.status} ${answer.statusText}`);
@@ -47,18 +52,19 @@ export function useAnswer(path, every = 0) {
   const answer = useSignal({ value: null, error: '', busy: true });
   useEffect(() => {
     const stop = new AbortController();
-    let timer;
+    let timer, answered = false;
     const ask = async () => {
       const began = Date.now();
       try {
         const value = share(answer.peek().value, await get(path, { signal: stop.signal }));
         answer.value = share(answer.peek(), { value, error: '', busy: false });
+        answered = true;
       } catch (err) {
         if (stop.signal.aborted) return;
-        answer.value = { value: answer.peek().value, error: err.message, busy: false };
+        answer.value = { value: answered ? answer.peek().value : null, error: err.message, busy: false }; // not that of another path
       }
       const rest = answer.peek().error ? 0 : Math.min(restFactor * (Date.now() - began), longestRest);
-      if (every && !recorded) timer = setTimeout(whenSeen, Math.max(every, rest));
+      if (every && !recorded && !expired.peek()) timer = setTimeout(whenSeen, Math.max(every, rest));
     };
     const whenSeen = () => {
       if (!document.hidden) return ask();
@@ -88,7 +94,7 @@ const problems = new Map(); // what is wrong, by the name of what is not told
 function trouble(name, error) {
   if (error) problems.set(name, error);
   else problems.delete(name);
-  live.problem.value = problems.values().next().value ?? '';
+  live.problem.value = problems.get('page') ?? problems.values().next().value ?? '';
 }
 
 function hear(name, value) {
@@ -125,7 +131,7 @@ export function listen() {
     source.onerror = async () => {
       source.close(); // it gives up for good on some answers, and does not say what is wrong: another request does
       trouble('page', await get('api/self').then(() => '', (err) => err.message));
-      again = setTimeout(open, 2000);
+      if (!expired.peek()) again = setTimeout(open, 2000);
     };
   };
   document.addEventListener('visibilitychange', open);

@@ -12,19 +12,18 @@ const follow = ['JOB_ENDED', 'TASK_CANCELLED'];
 /** depth is how far a failure is from what went wrong first. */
 const depth = ({ group }) => (follow.includes(group.error_type) ? 2 : group.cause_func_name ? 1 : 0);
 
-/** failures are all that functions failed with: { name, job, healed, group }, causes first, and of those the latest. */
+/** failures are all that functions failed with: { name, job, group }, causes first, and of those the latest. */
 export const failures = computed(() => {
   const all = [];
   for (const row of live.functions.value?.functions ?? []) {
-    const healed = row.retries >= (row.state_counts.FAILED ?? 0); // each of them was tried again, and then it went well
-    for (const group of row.failures ?? []) all.push({ name: row.func_name, job: row.job_id, healed, group });
+    for (const group of row.failures ?? []) all.push({ name: row.func_name, job: row.job_id, group });
   }
-  return all.sort((a, b) => depth(a) - depth(b) || a.healed - b.healed || (a.group.first < b.group.first ? 1 : -1));
+  return all.sort((a, b) => a.group.retried - b.group.retried || depth(a) - depth(b) || (a.group.first < b.group.first ? 1 : -1));
 });
 
 /** gist is what failures that say the same have in common. */
-const gist = ({ name, healed, group }) => [
-  name, healed, group.error_type, group.cause_func_name, group.error_message.replace(/\b[0-9a-f]*\d[0-9a-f]*\b/gi, '0'),
+const gist = ({ name, group }) => [
+  name, group.retried, group.rerun, group.error_type, group.cause_func_name, group.error_message.replace(/\b[0-9a-f]*\d[0-9a-f]*\b/gi, '0'),
 ].join(' ');
 
 /** merged makes one of those that say the same in several jobs. */
@@ -43,15 +42,16 @@ function merged(all) {
 }
 
 /** Failure says what tasks of a function failed with, how many and when, and leads to one of them, and to what it failed by. */
-const Failure = memo(({ name, jobs, healed, group }) => {
+const Failure = memo(({ name, jobs, group }) => {
   const of = jobs.length === 1 ? jobs[0] : '';
   const one = group.task_id ? to('task', group.task_id) : to('tasks', '', { ...(of && { job: of }), func: name, state: 'failed' });
   const cause = group.cause_func_name;
-  return html`<li class="trouble ${healed ? 'healed' : ''}">
-  <span class="times" title=${plural(group.count, 'failed attempt')}>${count(group.count)}×</span>
+  return html`<li class="trouble ${group.retried ? 'retried' : ''}">
+  <span class="times" title=${plural(group.count, group.retried || group.rerun ? 'failed attempt' : 'failed task')}>${count(group.count)}×</span>
   <${Func} name=${name} job=${of} />
   <span class="message">
-    ${healed && html`<span class="soft">succeeded on retry: </span>`}
+    ${group.retried && html`<span class="soft">retried: </span>`}
+    ${group.rerun && html`<span class="soft">in a rerun for a lost result: </span>`}
     ${cause && html`<span class="soft">never ran because <a href=${to('task', group.cause_task_id)}>${cause}</a> failed: </span>`}
     <a class="pick" href=${one} title=${`${group.error_type}: ${group.error_message}`}>
       ${group.error_type !== 'TASK_ERROR' && html`<span class="bad">${words(group.error_type)}:</span> `}${named(group.error_message)}</a></span>

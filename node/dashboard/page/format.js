@@ -104,3 +104,6 @@ export function shape(resources) {
   const parts = Object.entries(resources ?? {}).filter(([, n]) => n > 0).sort(([a], [b]) => (a < b ? -1 : 1));
   return parts.map(([name, n]) => (name === 'memory' ? `${bytes(n)} memory` : `${digits(n)} ${name}`)).join(', ');
 }
+
+/** packageOf is the part of a function's name up to its last dot. A name such as lr=0.01 has none. */
+export const packageOf = (name) => /^[\w./<>()*-]+\.(?=[A-Za-z_<][^\s.=]*$)/.exec(name)?.[0] ?? '';

@@ -7,7 +7,6 @@ import { count, digits, duration, plural } from './format.js';
 import { busyFirst, byFunction } from './counts.js';
 import { Failures, failures } from './failures.js';
 import { between, outline, span } from './histogram.js';
-import { leftOf, remaining } from './left.js';
 import { Answered, Empty, Func, Line, Share, Took } from './parts.js';
 import { job, to } from './route.js';
 
@@ -19,11 +18,10 @@ const columns = [
   { id: 'finished', title: 'Finished', by: (r) => r.of.finished },
   { id: 'failed', title: 'Failed', by: (r) => r.of.failed },
   { id: 'rate', title: 'Tasks/s', by: (r) => r.rate },
-  { id: 'left', title: 'Time left', by: (r) => remaining(r)?.alone ?? -1, say: 'At the current number of workers' },
   { id: 'p50', title: 'Median run', by: (r) => r.run.p50_ns, say: 'Median run time of an attempt' },
   { id: 'p99', title: 'p99 run', by: (r) => r.run.p99_ns, say: '99th percentile of the run time' },
   { id: 'shape', title: '', said: 'How long attempts ran: ' },
-  { id: 'wait', title: 'Median wait', by: (r) => r.wait.p50_ns, say: 'Median time from submission to start' },
+  { id: 'wait', title: 'Median wait', by: (r) => r.wait.p50_ns, say: 'Median time from submission to the first start' },
 ];
 
 /** Shape is how long attempts ran: from short to long, each row on the same scale. */
@@ -48,7 +46,6 @@ const Row = memo(({ row, within }) => {
     <td class="num">${tasks('finished')}</td>
     <td class="num">${tasks('failed')}</td>
     <td class="num">${row.rate ? digits(row.rate) : html`<span class="soft">–</span>`}</td>
-    <td class="num">${leftOf(row) || html`<span class="soft">–</span>`}</td>
     <td class="num"><${Took} ns=${row.run.count ? row.run.p50_ns : null} /></td>
     <td class="num"><${Took} ns=${row.run.count ? row.run.p99_ns : null} /></td>
     <td>${row.run.count > 0 && html`<${Shape} of=${row.run} name=${row.name} within=${within} />`}</td>
@@ -95,7 +92,7 @@ function View() {
   return html`
     <${Answered} peers=${answer.peers} />
     ${failures.value.length > 0 && html`<section class="part">
-      <div class="head"><h2>Failures</h2><span class="soft">failed attempts, grouped by message</span></div>
+      <div class="head"><h2>Failures</h2><span class="soft">grouped by message</span></div>
       <ul class="sheet"><${Failures} all=${failures.value} most=${5} /></ul>
     </section>`}
     <section class="part">

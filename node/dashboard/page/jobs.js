@@ -51,7 +51,7 @@ export function JobHead({ id }) {
     <div class="tools">
       ${!recorded && html`<${Copy} text=${`raygo report ${j.job_id} -o ${(j.name || 'run').replace(/[^\w.-]+/g, '-')}.html`} label="Copy report command"
         title="raygo report saves this job as one HTML file" />`}
-      ${!known(j.end_time) && html`<${Cancel} id=${j.job_id} what=${`job ${j.name || j.program}`}>All of its tasks are stopped, and its driver gets an error.<//>`}</div>
+      <${Cancel} id=${j.job_id} over=${known(j.end_time)} what=${`job ${j.name || j.program}`}>All of its tasks are stopped, and its driver gets an error.<//></div>
   </div>
   ${reasonOf(j) && html`<p class="note ${j.state === 'FAILED' ? 'bad' : 'warn'}">${reasonOf(j)}</p>`}`;
 }

@@ -40,7 +40,9 @@ export function handleKeys(views, help) {
 function escape(target, typing) {
   if (document.querySelector('dialog[open]')) return; // it closes by itself
   if (typing) target.blur();
-  else if (location.hash.startsWith('#/task/') && history.length > 1) history.back();
+  else if (!location.hash.startsWith('#/task/')) return;
+  else if (window.navigation?.canGoBack) history.back(); // only within this site
+  else go('tasks');
 }
 
 function search() {

@@ -1,6 +1,6 @@
 // What is written on the stream: names in its bars, crosses on what failed, and peers at the left.
 
-import { bytes } from './format.js';
+import { bytes, packageOf } from './format.js';
 
 /** drawCrosses puts a cross on each run that failed, if it has room for one. */
 export function drawCrosses(context, { crosses, inks, view }) {
@@ -54,7 +54,7 @@ export function drawNames(context, groups, inks, view) {
 }
 
 /** brief is the last part of a function's name: its package is known where it is shown. */
-export const brief = (name) => name.slice(name.lastIndexOf('.') + 1) || name;
+export const brief = (name) => name.slice(packageOf(name).length);
 
 const widths = new Map(); // of texts, by font and text: to measure costs more than to write
 

@@ -1,7 +1,7 @@
 // What a task or a job writes, as it comes.
 
 import { html, useEffect, useLayoutEffect, useRef, useSignal } from './ui.js';
-import { recorded } from './data.js';
+import { expired, recorded } from './data.js';
 import { count, plural } from './format.js';
 
 /** most lines are kept; the command has them all. */
@@ -18,19 +18,47 @@ function follow(id, lines, state) {
     state({ over: true, missing });
     return () => {};
   }
-  const source = new EventSource(`api/logs/${id}`);
-  source.onopen = () => lines(null); // it begins from the start, after a break too
-  source.addEventListener('lines', (event) => lines(JSON.parse(event.data)));
-  source.addEventListener('end', (event) => {
+  let source, again;
+  const open = () => {
+    source = new EventSource(`api/logs/${id}`);
+    let fresh = true;
+    const begin = () => { // it begins from the start, after a break too
+      if (!fresh) return;
+      fresh = false;
+      lines(null);
+      state({ over: false });
+    };
+    const retry = () => {
+      source.close();
+      clearTimeout(again);
+      if (!expired.peek()) again = setTimeout(open, 3000);
+    };
+    source.onerror = retry;
+    source.addEventListener('lines', (event) => {
+      begin();
+      lines(JSON.parse(event.data));
+    });
+    source.addEventListener('end', (event) => {
+      begin();
+      const missing = JSON.parse(event.data).missing ?? [];
+      source.close();
+      state({ over: true, missing });
+    });
+    source.addEventListener('problem', (event) => {
+      retry();
+      state({ over: true, error: JSON.parse(event.data).error });
+    });
+    source.onopen = () => { again = setTimeout(() => source.readyState === EventSource.OPEN && begin(), 2000); };
+  };
+  open();
+  return () => {
     source.close();
-    state({ over: true, missing: JSON.parse(event.data).missing ?? [] });
-  });
-  source.addEventListener('problem', (event) => {
-    source.close();
-    state({ over: true, error: JSON.parse(event.data).error });
-  });
-  return () => source.close();
+    clearTimeout(again);
+  };
 }
+
+/** seen is what a terminal would leave of a line: a progress bar writes over itself after each carriage return. */
+const seen = (line) => line.replace(escapes, '').split('\r').findLast(Boolean) ?? '';
 
 /** Logs shows the lines, the newest in sight unless the reader scrolled up. */
 export const Logs = ({ id }) => ((recorded && !recorded[`api/logs/${id}`]) ? null : html`<${Lines} id=${id} />`);
@@ -44,7 +72,7 @@ function Lines({ id }) {
     const add = (lines) => {
       if (lines === null) text.value = { lines: [], total: 0 };
       else {
-        const all = [...text.peek().lines, ...lines.map((line) => line.replace(escapes, ''))];
+        const all = [...text.peek().lines, ...lines.map(seen)];
         text.value = { lines: all.slice(-most), total: text.peek().total + lines.length };
       }
     };

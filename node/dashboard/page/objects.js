@@ -3,7 +3,7 @@
 import { html, useMemo } from './ui.js';
 import { live, useAnswer } from './data.js';
 import { bytes, count, plural } from './format.js';
-import { Answered, Empty, Func, Level, Peer, Task, Wrong, number, percent } from './parts.js';
+import { Answered, Empty, Func, Holders, Level, Maker, Peer, Wrong, percent, put } from './parts.js';
 import { job, to } from './route.js';
 
 const states = {
@@ -61,7 +61,7 @@ function Holds({ answer }) {
       <thead><tr><th>Created by</th><th>Job</th><th><span class="hidden">Share</span></th><th class="num">Size</th>
         <th class="num">Objects</th><th class="num">On disk</th></tr></thead>
       <tbody>${groups.slice(0, seen).map((g) => html`<tr key=${`${g.job_id} ${g.func_name}`}>
-        <td>${g.func_name ? html`<${Func} name=${g.func_name} job=${g.job_id} />` : html`<span class="soft">Put, by the program</span>`}</td>
+        <td>${g.func_name && g.func_name !== put ? html`<${Func} name=${g.func_name} job=${g.job_id} />` : html`<span class="soft">Put, by the program</span>`}</td>
         <td>${g.job_id && html`<${JobLink} id=${g.job_id} />`}</td>
         <td class="wide"><${Level} of=${(g.bytes ?? 0) / top} func=${g.func_name} /></td><td class="num">${bytes(g.bytes)}</td>
         <td class="num">${count(Object.values(g.state_counts ?? {}).reduce((a, b) => a + b, 0))}</td>
@@ -86,11 +86,10 @@ function Largest({ answer }) {
   return html`<section class="part">
     <div class="head"><h2>Largest objects</h2><span class="soft">${count(rows.length)} of ${count(answer.total)}</span></div>
     <div class="sheet scroll"><table>
-      <thead><tr><th>Object</th><th class="num">Size</th><th>Where</th><th>State</th><th>Kept because</th></tr></thead>
+      <thead><tr><th>Object</th><th>Created by</th><th class="num">Size</th><th>Where</th><th>State</th><th>Kept because</th></tr></thead>
       <tbody>${rows.map((o) => html`<tr key=${o.object_id}>
-        <td>${o.func_name ? html`<${Func} name=${o.func_name} />` : html`<span class="soft">Put</span>`}
-          ${' '}<${Task} id=${o.task_id} pick>${number(o.task_id)}<//></td>
-        <td class="num">${bytes(o.size)}</td><td><${Peer} id=${o.peer_id} /></td>
+        <td><code class="id">${o.object_id}</code></td><td><${Maker} o=${o} pick /></td>
+        <td class="num">${bytes(o.size)}</td><td class="holders"><${Holders} o=${o} /></td>
         <td title=${o.state}>${states[o.state] ?? o.state}</td><td class="soft">${held(o)}</td></tr>`)}</tbody>
     </table></div>
   </section>`;

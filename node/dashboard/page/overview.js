@@ -2,15 +2,14 @@
 
 import { computed, html, memo } from './ui.js';
 import { jobName, live, named, now, peerName, recorded } from './data.js';
-import { bytes, count, digits, duration, known, plural, shape, short } from './format.js';
+import { bytes, count, digits, known, plural, shape, short } from './format.js';
 import { Breakdown } from './breakdown.js';
-import { busyFirst, grouped } from './counts.js';
+import { busyFirst, grouped, total } from './counts.js';
 import { Failures, failures } from './failures.js';
 import { NoTasks } from './functions.js';
 import { JobHead, JobShare, RanFor } from './jobs.js';
-import { leftOf, leftOfAll } from './left.js';
 import { Logs } from './logs.js';
-import { Ago, Answered, Func, Level, Peer, Share, Took, percent, sum } from './parts.js';
+import { Ago, Answered, Func, Level, Peer, Share, Took, isGone, percent, sum } from './parts.js';
 import { StreamNow } from './now.js';
 import { PeerState, faultText } from './peers.js';
 import { job, to } from './route.js';
@@ -36,40 +35,37 @@ const isCurrent = (id) => id !== '' && current.value.includes(id); // what has n
 
 const byFunction = grouped(() => (live.functions.value?.functions ?? []).filter((row) => isCurrent(row.job_id)));
 
-const total = computed(() => {
-  const all = { running: 0, waiting: 0, finished: 0, failed: 0, rate: 0 };
-  for (const row of byFunction.value) {
-    for (const name of ['running', 'waiting', 'finished', 'failed']) all[name] += row.of[name];
-    all.rate += row.rate;
-  }
-  return all;
-});
+/** Earlier says so if the lists leave out jobs that the figures count. */
+function Earlier() {
+  if (!live.functions.value?.functions?.some((row) => !isCurrent(row.job_id))) return null;
+  return html`<p class="note">These figures are of all jobs. The lists below leave out those that ended more than ten minutes ago, or
+    before a restart: <a href=${to('functions')}>Functions</a> has them.</p>`;
+}
 
 const Figure = ({ n, title, exact, href, bad }) => html`<a class="figure ${bad ? 'bad' : ''} ${n === '0' ? 'none' : ''}" href=${href} title=${exact}>
   <b>${n}</b> <span>${title}</span></a>`;
 
 function Figures() {
   const all = total.value;
-  const left = leftOfAll(byFunction.value);
+  const reruns = all.reruns + all.rerunning;
   const tasks = (state) => to('tasks', '', { state });
   return html`<section class="figures" aria-label="Tasks">
     <${Figure} n=${short(all.running)} exact=${count(all.running)} title="running" href=${tasks('running')} />
     <${Figure} n=${short(all.waiting)} exact=${count(all.waiting)} title="waiting" href=${tasks('waiting')} />
-    ${!recorded && html`<${Figure} n=${all.rate ? short(all.rate) : '0'} exact="over the last ten seconds" title="tasks/s" href=${to('functions')} />`}
-    ${left && html`<${Figure} n=${left} exact="estimated from finished tasks and the current workers" title="left" href=${to('functions')} />`}
+    ${!recorded && html`<${Figure} n=${all.per_second ? short(all.per_second) : '0'} exact="over the last ten seconds" title="tasks/s" href=${to('functions')} />`}
     <${Figure} n=${short(all.failed)} exact=${count(all.failed)} title="failed" href=${tasks('failed')} bad=${all.failed > 0} />
     <${Figure} n=${short(all.finished)} exact=${count(all.finished)} title="finished" href=${tasks('finished')} />
-  </section>`;
+    ${all.failed_by_argument > 0 && html`<${Figure} n=${short(all.failed_by_argument)} exact="failed only because an argument did" title="of the failed never ran" href=${to('tasks', '', { filter: 'cause_task_id!=' })} />`}
+    ${all.retries > 0 && html`<${Figure} n=${short(all.retries)} exact="failed attempts that another followed" title="retried" href=${to('tasks', '', { filter: 'retried=true' })} />`}
+    ${reruns > 0 && html`<${Figure} n=${short(reruns)} exact=${`for lost results; ${count(all.rerunning)} still to end`} title="rerun" href=${to('tasks', '', { filter: 'rerun=true' })} />`}
+  </section><${Earlier} />`;
 }
-
-// Peers that went on purpose are no trouble.
-const gone = ['LEFT', 'EXPELLED'];
 
 /** troubleOf is what is wrong with a peer, each with how urgent it is. */
 function troubleOf(n) {
   const all = [];
   const say = (urgent, text) => all.push({ peer: n.peer_id, urgent, text });
-  if (!n.alive && !gone.includes(n.state)) say(4, `${n.state === 'DEAD' ? 'is dead' : 'is unreachable'}; its tasks are retried on other peers`);
+  if (!n.alive && !isGone(n)) say(4, `${n.state === 'DEAD' ? 'is dead' : 'is unreachable'}; its tasks are retried on other peers`);
   if (n.state === 'SUSPECTED') say(1, 'is slow to respond; other peers are checking it');
   n.unhealthy?.forEach((f) => say(3, faultText(f)));
   const { waiting_puts: puts, most_bytes: held, most_job: by } = n.object_store ?? {};
@@ -124,21 +120,24 @@ function reasonOf(d) {
 
 const reasons = (of) => [...new Set(of?.map(reasonOf))].join('; ');
 
-const Now = memo(({ row, waits, runs }) => html`<tr>
+const Now = memo(({ row, waits }) => html`<tr>
   <td><${Func} name=${row.name} pick /></td>
   <td class="grow"><${Share} of=${row.of} /></td>
   <td class="num">${count(row.of.finished + row.of.failed)} <span class="soft">of ${count(row.of.total)}</span></td>
   <td class="num spare">${row.rate > 0 && html`${digits(row.rate)} <span class="soft">/s</span>`}</td>
-  <td class="num">${runs ? leftOf(row) : html`<${Took} ns=${row.run.count ? row.run.p50_ns : null} />`}</td>
+  <td class="num"><${Took} ns=${row.run.count ? row.run.p50_ns : null} /></td>
   <td class="rest soft">${waits && html`<a class="cut" href=${to('tasks', '', { func: row.name, state: 'waiting' })} title=${waits}>${waits}</a>`}</td>
 </tr>`);
 
+/** goesOn says of a job's function that it may only be between two tasks, or makes lost results again. */
+const goesOn = (part) => part.rerunning > 0 || (part.per_second > 0 && live.jobs.value?.rows.some((j) => j.job_id === part.job_id && !known(j.end_time)));
+
 /** active are functions with tasks that run or wait, those without task events among them. */
 const active = computed(() => {
-  const rows = byFunction.value.filter((row) => row.of.running + row.of.waiting > 0 || row.rate > 0);
+  const rows = byFunction.value.filter((row) => row.of.running + row.of.waiting > 0 || row.parts.some(goesOn));
   const known = new Set(byFunction.value.map((row) => row.name));
   for (const [name, of] of demands.value) {
-    if (!known.has(name)) rows.push({ name, busy: 0, run: {}, of: sum({ PENDING_NODE_ASSIGNMENT: of.reduce((all, d) => all + d.count, 0) }), rate: 0 });
+    if (!known.has(name)) rows.push({ name, run: {}, of: sum({ PENDING_NODE_ASSIGNMENT: of.reduce((all, d) => all + d.count, 0) }), rate: 0 });
   }
   return rows.sort(busyFirst);
 });
@@ -150,8 +149,8 @@ function Functions() {
     <div class="head"><h2>${runs && !recorded ? 'Running' : 'Functions'}</h2>
       <a class="more" href=${to('functions')}>${rows.length > most.functions ? `${most.functions} of ${plural(rows.length, 'function')}` : 'All functions'}</a></div>
     ${rows.length === 0 ? html`<p class="sheet quiet">Nothing is running.</p>` : html`<div class="sheet scroll"><table>
-      <thead><tr><th>Function</th><th><span class="hidden">Share of each state</span></th><th class="num">Ended</th><th class="num spare">${runs && 'Rate'}</th><th class="num">${runs ? !recorded && 'Left' : 'Median run'}</th><th class="rest">${runs && 'Waiting for'}</th></tr></thead>
-      <tbody>${rows.slice(0, most.functions).map((row) => html`<${Now} key=${row.name} row=${row} runs=${runs} waits=${reasons(demands.value.get(row.name))} />`)}</tbody></table></div>`}
+      <thead><tr><th>Function</th><th><span class="hidden">Share of each state</span></th><th class="num">Ended</th><th class="num spare">${runs && 'Rate'}</th><th class="num">Median run</th><th class="rest">${runs && 'Waiting for'}</th></tr></thead>
+      <tbody>${rows.slice(0, most.functions).map((row) => html`<${Now} key=${row.name} row=${row} waits=${reasons(demands.value.get(row.name))} />`)}</tbody></table></div>`}
   </section>`;
 }
 
@@ -194,7 +193,7 @@ const PeerRow = memo(({ n }) => html`<tr>
 function Peers() {
   const nodes = live.status.value?.nodes;
   if (!nodes) return null;
-  const rows = nodes.rows.filter((n) => !gone.includes(n.state));
+  const rows = nodes.rows.filter((n) => !isGone(n));
   return html`<section class="part">
     <div class="head"><h2>Peers</h2><span class="soft">CPU and memory include all processes</span><a class="more" href=${to('peers')}>Details</a></div>
     ${rows.length > most.list

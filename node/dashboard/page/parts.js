@@ -2,7 +2,7 @@
 // what is said when there is nothing to show.
 
 import { html, useEffect, useSignal } from './ui.js';
-import { ago, count, day, duration, exact, known } from './format.js';
+import { ago, count, day, duration, exact, known, packageOf } from './format.js';
 import { hue } from './colors.js';
 import { now, peerName, recorded } from './data.js';
 import { to } from './route.js';
@@ -41,33 +41,25 @@ export const groupOf = (state) => states[state]?.[0] ?? 'waiting';
 /** statesOf are the names of the states of a group. */
 export const statesOf = (group) => Object.keys(states).filter((name) => states[name][0] === group);
 
-/**
- * State says a task's state in words; its name in lists and filters is the title. `again` is for an attempt that another
- * one followed: what became of the task is said there.
- */
-export function State({ state, again, type }) {
+/** State says an attempt's state in words; its name in lists and filters is the title. */
+export function State({ of: { state, type, retried, rerun } }) {
   const queued = type === 'ACTOR_TASK' && ['PENDING_NODE_ASSIGNMENT', 'SUBMITTED_TO_WORKER'].includes(state);
   if (queued) return html`<span class="state waiting" title=${state}>waiting for its actor</span>`;
-  if (again) return html`<span class="soft" title=${state}>failed, retried</span>`;
+  if (retried) return html`<span class="soft" title=${state}>failed, retried</span>`;
+  if (rerun) return html`<span class="soft" title=${state}>rerun for a lost result: ${states[state]?.[1] ?? state}</span>`;
   return html`<span class="state ${groupOf(state)}" title=${state}>${states[state]?.[1] ?? state}</span>`;
 }
 
 /** words makes words of a name such as PEER_DIED. */
 export const words = (name) => name.toLowerCase().replaceAll('_', ' ');
 
-/**
- * sum adds the counts of states up: { waiting, running, finished, failed, total }. They count attempts that failed;
- * without those that another one followed, which are as many as there were retries, they are tasks.
- */
-export function sum(counts, retries = 0) {
+/** sum adds the counts of states up: { waiting, running, finished, failed, total }. */
+export function sum(counts) {
   const all = { waiting: 0, running: 0, finished: 0, failed: 0, total: 0 };
   for (const [state, n] of Object.entries(counts ?? {})) {
     all[groupOf(state)] += n;
     all.total += n;
   }
-  const again = Math.min(retries, all.failed);
-  all.failed -= again;
-  all.total -= again;
   return all;
 }
 
@@ -91,9 +83,9 @@ export const Level = ({ of, title, func }) => html`<span class="level" title=${t
 export function Func({ name, job, pick }) {
   const [, group] = /^placement group ([0-9a-f]{40})$/.exec(name) ?? []; // stands for a function among demands
   if (group) return html`<${Group} id=${group} />`;
-  const dot = name.lastIndexOf('.');
+  const pkg = packageOf(name);
   return html`<a class="func ${pick ? 'pick' : ''}" href=${to('tasks', '', { ...(job && { job }), func: name })} title=${name}>
-    <${Swatch} name=${name} />${dot > 0 && html`<span class="pkg">${name.slice(0, dot + 1)}</span>`}<b>${name.slice(dot + 1)}</b>
+    <${Swatch} name=${name} />${pkg && html`<span class="pkg">${pkg}</span>`}<b>${name.slice(pkg.length)}</b>
   </a>`;
 }
 
@@ -109,6 +101,21 @@ export const number = (id, parent) => `#${parent ? `${parseInt(parent.slice(-8),
 /** Task leads to a task. */
 export const Task = ({ id, parent, pick, children }) => html`
   <a class="task ${pick ? 'pick' : ''}" href=${to('task', id)} title=${id}>${children ?? number(id, parent)}</a>`;
+
+/** put is the function of objects that no task returned. */
+export const put = 'raygo.Put';
+
+/** Maker says where an object comes from. Only a task that is known can be led to. */
+export function Maker({ o, pick }) {
+  if (!o.func_name || o.func_name === put) return html`<span class="soft">${o.func_name ? 'Put' : number(o.task_id)}</span>`;
+  return html`<${Func} name=${o.func_name} /> <${Task} id=${o.task_id} pick=${pick} />`;
+}
+
+/** Holders are the peers that have an object. */
+export const Holders = ({ o }) => (o.holders ?? [o.peer_id]).map((id) => html`<${Peer} key=${id} id=${id} /> `);
+
+/** isGone says that a peer went on purpose, or that somebody has declared it lost: it is no trouble any more. */
+export const isGone = (n) => ['LEFT', 'EXPELLED'].includes(n.state) || ['person', 'provider'].includes(n.proof);
 
 /** Group leads to a placement group. */
 export const Group = ({ id }) => html`<a href=${to('groups', id)} title=${id}>group ${number(id)}</a>`;

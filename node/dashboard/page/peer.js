@@ -28,12 +28,12 @@ function Machine({ n }) {
 
 function Facts({ n }) {
   const facts = [
-    ['Started', html`<${Ago} time=${n.start_time} />`],
-    ['Tasks', `${count(n.running_tasks)} running, ${count(n.pending_tasks)} waiting`],
-    ['Free', `${shape(n.resources_free) || 'nothing'}, of ${shape(n.resources_total)}`],
-    ['Machine', `${n.hostname || 'unknown'}, ${n.platform}, process ${n.pid}`],
+    ['Started', n.alive && html`<${Ago} time=${n.start_time} />`],
+    ['Tasks', n.alive && `${count(n.running_tasks)} running, ${count(n.pending_tasks)} waiting`],
+    ['Free', n.alive && `${shape(n.resources_free) || 'nothing'}, of ${shape(n.resources_total)}`],
+    ['Machine', [n.hostname, n.platform, n.pid && `process ${n.pid}`].filter(Boolean).join(', ')],
     ['Labels', Object.entries(n.labels ?? {}).map(([name, value]) => `${name}=${value}`).join(', ')],
-    ['raygo', `${n.version}; isolation: ${n.isolation_tier}`],
+    ['raygo', n.version && `${n.version}; isolation: ${n.isolation_tier}`],
     ['Reached', [n.reachability, ...n.addrs ?? []].filter(Boolean).join(' · ')],
   ];
   return html`<dl class="facts">${facts.map(([name, value]) => value && html`<div key=${name}><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`;

@@ -1,5 +1,7 @@
 // The answers of a report, which were recorded when it was made. Each is whole, whatever was asked for.
 
+import { known, nanos } from './format.js';
+
 /** recorded has them by their paths; null on a page that a peer answers. */
 export const recorded = JSON.parse(document.getElementById('recorded')?.textContent ?? 'null');
 
@@ -8,7 +10,7 @@ export function look(path) {
   const [name, query] = path.split('?', 2);
   if (['api/tasks', 'api/actors', 'api/placement_groups'].includes(name)) return list(name, new URLSearchParams(query));
   if (name in recorded) return recorded[name];
-  const row = name.startsWith('api/task/') && recorded['api/tasks']?.rows.findLast((r) => name.endsWith(r.task_id));
+  const row = name.startsWith('api/task/') && recorded['api/tasks']?.rows.find((r) => name.endsWith(r.task_id) && !r.retried && !r.rerun);
   if (row) return { task: row, decisions: ['The report has no details of this task. It keeps them for a sample of failed, slow and typical tasks.'] };
   throw new Error('This is not in the report. Use raygo dashboard while the cluster runs');
 }
@@ -25,11 +27,14 @@ function meets(row, filter) {
   return (text(row[name]) === value) !== (not === '!');
 }
 
+const took = (r) => (known(r.start_time) ? nanos(r.start_time, r.end_time, Date.parse(recorded['api/status']?.time)) : 0);
+
 /** list filters and pages the recorded rows as a peer does. */
 function list(name, query) {
   const answer = recorded[name] ?? { rows: [], total: 0 };
   const filters = query.getAll('filter');
   const rows = answer.rows.filter((row) => filters.every((filter) => meets(row, filter)));
+  if (query.get('sort')) rows.sort((a, b) => took(b) - took(a));
   const from = Number(query.get('page') ?? 0);
   const end = from + Number(query.get('limit') ?? 100);
   return {

@@ -7,7 +7,7 @@ import { Cancel } from './cancel.js';
 import { byFunction } from './counts.js';
 import { shareBelow } from './histogram.js';
 import { Logs } from './logs.js';
-import { Ago, Copy, Fact, Func, Group, Line, Peer, State, Task, Took, Wrong, groupOf, number, percent, words } from './parts.js';
+import { Ago, Copy, Fact, Func, Group, Holders, Line, Maker, Peer, State, Task, Took, Wrong, groupOf, number, percent, words } from './parts.js';
 import { to } from './route.js';
 import { Uses } from './uses.js';
 
@@ -20,15 +20,17 @@ function Beside({ task }) {
   return html` <span class="soft" title=${`of the ${count(row.run.count)} attempts of ${task.func_name}`}>${text} of this function's attempts</span>`;
 }
 
-function Facts({ task }) {
+function Facts({ task, first = task }) {
   const began = known(task.start_time);
   const over = known(task.end_time);
   const time = over ? duration : running;
+  const waited = [first.start_time, first.end_time].find(known); // until the first attempt: later ones come after its run
   return html`<dl class="facts">
+    ${task.function && task.function !== task.func_name && html`<${Fact} title="Function"><a href=${to('tasks', '', { filter: `function=${task.function}` })}>${task.function}</a><//>`}
     <${Fact} title="Submitted"><${Ago} time=${task.creation_time} /><//>
-    <${Fact} title=${began || over ? 'Waited' : 'Waits'}>${(began ? duration : time)(nanos(task.creation_time, began ? task.start_time : task.end_time, now.value))}<//>
+    ${first.attempt === 0 && html`<${Fact} title=${waited ? 'Waited' : 'Waits'}>${(waited ? duration : running)(nanos(first.creation_time, waited, now.value))}<//>`}
     ${began && html`<${Fact} title=${over ? 'Ran' : 'Runs'}>${time(nanos(task.start_time, task.end_time, now.value))}<${Beside} task=${task} /><//>`}
-    ${began && html`<${Fact} title="On"><${Peer} id=${task.peer_id} /> <span class="soft">process ${task.worker_pid}</span><//>`}
+    ${began && html`<${Fact} title="On"><${Peer} id=${task.peer_id} /> ${task.worker_pid > 0 && html`<span class="soft">process ${task.worker_pid}</span>`}<//>`}
     ${task.state.startsWith('RUNNING') && html`<${Uses} peer=${task.peer_id} pid=${task.worker_pid} />`}
     ${task.progress && html`<${Fact} title="Progress">${task.progress}<//>`}
     ${shape(task.required_resources) && html`<${Fact} title="Needs">${shape(task.required_resources)}<//>`}
@@ -112,8 +114,8 @@ function Attempts({ rows }) {
     <div class="head"><h2>${plural(rows.length, 'attempt')}</h2></div>
     <div class="sheet scroll"><table>
       <thead><tr><th>Attempt</th><th>Result</th><th>Started</th><th class="num">Duration</th><th>Where</th><th>Reason</th></tr></thead>
-      <tbody>${rows.map((r, i) => html`<tr key=${r.attempt}>
-        <td>${r.attempt > 0 ? `retry ${r.attempt}` : 'first'}</td><td><${State} state=${r.state} type=${r.type} again=${i < rows.length - 1} /></td><td><${Ago} time=${r.start_time} /></td>
+      <tbody>${rows.map((r) => html`<tr key=${r.attempt}>
+        <td>${r.attempt + 1}</td><td><${State} of=${r} /></td><td><${Ago} time=${r.start_time} /></td>
         <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td>
         <td><${Peer} id=${r.peer_id} /></td><td class="wide"><span class="cut soft" title=${r.error_message}>${r.error_message}</span></td></tr>`)}</tbody>
     </table></div>
@@ -130,10 +132,10 @@ function Objects({ title, rows }) {
     <div class="sheet scroll"><table>
       <thead><tr><th>Created by</th><th class="num">Size</th><th>State</th><th>Held by</th></tr></thead>
       <tbody>${rows.map((o) => html`<tr key=${o.object_id} title=${o.object_id}>
-        <td>${o.func_name && html`<${Func} name=${o.func_name} /> `}<${Task} id=${o.task_id} /></td>
+        <td><${Maker} o=${o} /><br /><code class="id">${o.object_id}</code></td>
         <td class="num" title=${`${count(o.size)} bytes`}>${bytes(o.size)}</td>
         <td class=${o.state === 'FAILED' ? 'bad' : ''} title=${o.state}>${places[o.state] ?? o.state}</td>
-        <td class="holders">${(o.holders ?? [o.peer_id]).map((id) => html`<${Peer} key=${id} id=${id} /> `)}</td></tr>`)}</tbody>
+        <td class="holders"><${Holders} o=${o} /></td></tr>`)}</tbody>
     </table></div>
   </section>`;
 }
@@ -142,8 +144,8 @@ function Children({ rows, total }) {
   if (!rows?.length) return null;
   return html`<section class="part">
     <div class="head"><h2>${plural(total, 'child task')}</h2>${total > rows.length && html`<span class="soft">the first ${count(rows.length)}</span>`}</div>
-    <div class="sheet scroll"><table><tbody>${rows.map((r) => html`<tr key=${r.task_id}>
-      <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td><td><${State} state=${r.state} type=${r.type} /></td>
+    <div class="sheet scroll"><table><tbody>${rows.map((r) => html`<tr key=${`${r.task_id} ${r.attempt}`}>
+      <td><${Task} id=${r.task_id} parent=${r.parent_task_id} pick /></td><td><${Func} name=${r.func_name} /></td><td><${State} of=${r} /></td>
       <td class="num">${known(r.start_time) && html`<${Took} ns=${nanos(r.start_time, r.end_time, now.value)} />`}</td></tr>`)}</tbody></table></div>
   </section>`;
 }
@@ -158,12 +160,12 @@ function View({ args }) {
   return html`
     <div class="title">
       <h2><${Func} name=${task.func_name} /> <span class="soft">${number(task.task_id, task.parent_task_id)}</span></h2>
-      <${State} state=${task.state} type=${task.type} />
+      <${State} of=${task} />
       <div class="tools"><${Copy} text=${task.task_id} label="Copy ID" />
-        ${!over && html`<${Cancel} id=${task.task_id} what=${`task ${number(task.task_id, task.parent_task_id)}`}>Its result becomes an error, and its child tasks are cancelled too.<//>`}</div>
+        <${Cancel} id=${task.task_id} over=${over} what=${`task ${number(task.task_id, task.parent_task_id)}`}>Its result becomes an error, and its child tasks are cancelled too.<//></div>
     </div>
     <${Wrong} error=${answer.error} />
-    <${Facts} task=${task} />
+    <${Facts} task=${task} first=${detail?.attempts?.[0]} />
     <${Failure} task=${task} />
     <div class="columns even">
       <div><${Place} answer=${answer.value} /><${Attempts} rows=${detail?.attempts} /></div>

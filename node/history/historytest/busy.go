@@ -24,13 +24,14 @@ func Busy() *history.Book {
 		e := &msg.Ended{
 			Task: raygo.NewTaskID(job, 1, uint32(i)), Parent: raygo.NewTaskID(job, 2, uint32(i/700)),
 			Function: []string{"f", "g"}[k], PID: 1 + k, State: raygo.Finished,
+			Created: time.Unix(1, i*1e4-2e4-rng.Int64N(15e3)),
 			Started: time.Unix(1, i*1e4-rng.Int64N(15e3)), Ended: time.Unix(1, i*1e4),
 		}
 		if rng.IntN(900) == 0 {
 			e.State, e.Failure = raygo.Failed, msg.Value{Kind: msg.Failed, Code: raygo.CodePeerDied}
 		}
 		if rng.IntN(5) == 0 {
-			e.Peer = "far"
+			e.Peer, e.Keeper = "far", "far"
 		}
 		b.Ended(e, classes[k])
 	}

@@ -132,19 +132,20 @@ func (x *analysis) explainIdle(function string) (finding, advice string) {
 	isOutlier := times.Count >= fewTasks && took > outlier*median
 	// In a loop nearly all the work is done alone, whereas the tasks before a straggler run together.
 	isSerial := x.sums[OneTask] > 0.9*(x.sums[Owned]-x.sums[NoTask])
+	showsCalls := times.Count >= fewTasks && x.timesOf(function, func(r *Runs) bool { return r.Repeats }).Count == 0
 	switch {
 	case isOutlier && took.Seconds() > x.functions[ipc.CauseIdle][function]/2,
 		isOutlier && !isSerial && x.idleOneTask > idle/2:
 		return fmt.Sprintf("CPUs were idle while a straggler ran: task %s of %s took %s on %s, and the median is %s.",
 				shortName(longest.ID), function, brief(took), x.machine(at), brief(median)),
 			"Split the largest inputs, or submit them first. 'raygo stack TASK' shows where a running task is."
-	case times.Count >= fewTasks && x.idleOneTask > 0.7*(idle-x.idleNoTask):
+	case showsCalls && x.idleOneTask > 0.7*(idle-x.idleNoTask):
 		return fmt.Sprintf("CPUs were idle, because the program called %s one task at a time, as a get in a loop does.",
 			function), "Submit all the calls first, and then get their results together."
 	case x.isMethod(function):
 		return fmt.Sprintf("CPUs were idle while actors ran %s. %s", function, x.utilization()),
 			"Spread the calls over more actors, or move work that needs no state into tasks."
-	case times.Count >= fewTasks && float64(times.Count) > rounds*x.mostUnfinished:
+	case showsCalls && float64(times.Count) > rounds*x.mostUnfinished:
 		return fmt.Sprintf("CPUs were idle, because the program waited for its calls of %s before it made more, as a "+
 				"get in a loop does. At most %.0f tasks were unfinished at a time.",
 				function, max(x.mostUnfinished, 1)),

@@ -29,6 +29,8 @@ type Runs struct {
 	Peer     string        `cbor:"-"`
 	IsMethod bool          `cbor:"2,keyasint,omitempty"` // of an actor
 	Times    ipc.Histogram `cbor:"3,keyasint"`
+	// Repeats says that some of the runs were retried, or were for a lost result. They are then more than the calls.
+	Repeats bool `cbor:"4,keyasint,omitempty"`
 }
 
 // withPrivateRuns completes the runs that an owner knows of. It has not seen private calls, so an executor's own runs

@@ -53,6 +53,7 @@ def test_state_tells_of_a_failed_task():
     (task,) = eventually(lambda: state.list_tasks(filters=[("name", "=", "doomed"), ("state", "=", "failed")]))
     assert task["error_type"] == "TASK_EXECUTION_EXCEPTION"
     assert "no such key" in task.error_message
+    assert (task.retried, task.rerun, task.cause_task_id) == (False, False, None)
     assert 0 < task.start_time_ms <= task.end_time_ms
     assert state.get_task(ref).task_id == task.task_id
     assert state.get_node(task.node_id).state == "ALIVE"

@@ -19,6 +19,19 @@ func taskFields(w io.Writer, r ipc.TaskRow) {
 	}
 }
 
+// attemptNote marks the attempts that do not give their task its state, and the failures that are not a task's own.
+func attemptNote(r ipc.TaskRow) string {
+	switch {
+	case r.Retried:
+		return "retried"
+	case r.Rerun:
+		return "rerun"
+	case r.CauseTaskID != "":
+		return "argument failed"
+	}
+	return ""
+}
+
 // The columns of each list.
 var (
 	taskColumns = []show.Column[ipc.TaskRow]{
@@ -26,6 +39,7 @@ var (
 		{Head: "attempt", Cell: func(r ipc.TaskRow) string { return show.Count(r.Attempt) }},
 		{Head: "func_name", Cell: func(r ipc.TaskRow) string { return r.FuncName }},
 		{Head: "state", Cell: func(r ipc.TaskRow) string { return r.State }},
+		{Head: "function", Detail: true, Cell: func(r ipc.TaskRow) string { return r.Function }},
 		{Head: "job_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.JobID }},
 		{Head: "parent_task_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.ParentTaskID }},
 		{Head: "peer_id", Short: true, Cell: func(r ipc.TaskRow) string { return r.PeerID }},
@@ -42,6 +56,8 @@ var (
 		{Head: "end_time", Detail: true, Cell: func(r ipc.TaskRow) string { return show.Time(r.Ended) }},
 		{Head: "progress", Detail: true, Cell: func(r ipc.TaskRow) string { return r.Progress }},
 		{Head: "error_type", Cell: func(r ipc.TaskRow) string { return r.ErrorType }},
+		{Head: "note", Cell: attemptNote},
+		{Head: "cause_task_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.CauseTaskID }},
 		{Head: "error_message", Detail: true, Cell: func(r ipc.TaskRow) string { return r.ErrorMessage }},
 		{Head: "reason", Detail: true, Cell: func(r ipc.TaskRow) string { return r.Reason }},
 		{Head: "actor_id", Detail: true, Cell: func(r ipc.TaskRow) string { return r.ActorID }},

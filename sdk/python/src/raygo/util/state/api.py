@@ -143,6 +143,7 @@ def _is_queued(task: TaskState, is_alive: Callable[[str], bool]) -> bool:
 def _driver_of(job: JobState) -> TaskState:
     row: dict[str, Any] = dict.fromkeys(TaskState.__annotations__)
     row.update(task_id=job.job_id, job_id=job.job_id, node_id=job.driver_node_id, attempt_number=0)
+    row.update(retried=False, rerun=False)
     row.update(type="DRIVER_TASK", name=job.entrypoint, func_or_class_name=job.entrypoint, error_message=job.message)
     row.update(creation_time_ms=job.start_time, start_time_ms=job.start_time, end_time_ms=job.end_time)
     row["state"] = {"RUNNING": "RUNNING", "SUCCEEDED": "FINISHED"}.get(job.status, "FAILED")
@@ -238,7 +239,7 @@ def _has_unfinished_constructors(group: dict[int, Any]) -> bool:
 def summarize_tasks(
     address: str | None = None, timeout: float = 30, raise_on_missing_output: bool = True, _explain: bool = False
 ) -> dict[str, Any]:
-    """Counts tasks: result["cluster"]["summary"][function]["state_counts"][state]."""
+    """Counts each task once: result["cluster"]["summary"][function]["state_counts"][state]."""
     answer = _summary(address, "tasks", raise_on_missing_output)
     groups = answer[2] or ()
     starting = {_class_of(group) for group in groups if _has_unfinished_constructors(group)}

@@ -112,12 +112,16 @@ def _ip(peers: Peers, peer: str) -> str | None:
 
 @dataclass
 class TaskState(Row):
-    """One attempt of a task. reason says why it waits."""
+    """One attempt of a task. reason says why it waits.
+
+    The task's state is that of the attempt that is neither retried nor a rerun for a lost result. cause_task_id is
+    the task that really failed, if this one failed only because an argument did.
+    """
 
     task_id: str = _key(1, column="task_id")
     attempt_number: int = _key(2)
     name: str = _key(3, column="func_name")
-    func_or_class_name: str = _key(3, column="func_name")
+    func_or_class_name: str = _key(27, column="function")
     state: str = _key(4, lambda state: STATES.get(state, state))
     job_id: str = _key(5, column="job_id")
     parent_task_id: str | None = _key(6, column="parent_task_id")
@@ -134,6 +138,9 @@ class TaskState(Row):
     worker_id: str | None = _key(_DERIVED)
     actor_id: str | None = _key(23, column="actor_id")
     placement_group_id: str | None = _key(24, column="placement_group_id")
+    retried: bool = _key(25, bool)
+    rerun: bool = _key(26, bool)
+    cause_task_id: str | None = _key(20, column="cause_task_id")
 
     def __post_init__(self) -> None:
         if self.node_id and self.worker_pid:
