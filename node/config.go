@@ -40,6 +40,12 @@ type Config struct {
 	// Private makes a peer for one program: its data directory and socket are
 	// its own and are removed at its end.
 	Private bool
+	// ShowsPast makes a private peer answer questions about the jobs of the user's private peers that have ended.
+	ShowsPast bool
+	// Provisioned says that raygo up has started the peer, with a DataDir and a Socket that go with it. It then also
+	// listens at ipc.DefaultSocket, unless another peer does, and keeps the packages that it installs with the files of
+	// its jobs.
+	Provisioned bool
 
 	// CPUs is what the peer offers, in whole CPUs; negative means all of the
 	// machine's. 0 is allowed: such a peer runs no task that asks for a CPU.
@@ -120,7 +126,7 @@ type Config struct {
 	// stops at 1 GiB. Default: none.
 	Record string
 	// HistorySize bounds the on-disk history of this peer's jobs, in bytes; the oldest goes first.
-	// Default 256 MiB; negative keeps none. A private peer has none.
+	// Default 256 MiB; negative keeps none. A private peer keeps 16 MiB at most.
 	HistorySize int64
 	// CacheSize bounds the results of memoized calls on disk, in bytes. Default 10 GiB; negative keeps none.
 	CacheSize int64

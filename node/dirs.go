@@ -38,6 +38,12 @@ func lockDataDir(c *Config) (*datadir.Dir, error) {
 	if err == nil {
 		err = d.OpenShelves(c.FilesDir, c.FilesDirTemporary)
 	}
+	if err == nil && c.Provisioned {
+		d.KeepPackages()
+	}
+	if err == nil && c.ShowsPast {
+		err = d.LinkRuns()
+	}
 	switch {
 	case err != nil:
 		d.Close()
@@ -66,8 +72,7 @@ func TempDir() (path string, remove func() error, err error) { return datadir.Te
 // /tmp if $TMPDIR is too long for that.
 func SocketDir() (path string, remove func() error, err error) { return datadir.SocketDir() }
 
-// PrivateSockets lists the sockets of this user's private peers that have the same TMPDIR. The peer of
-// one may have ended.
+// PrivateSockets lists the sockets of this user's private peers, the newest first. The peer of one may have ended.
 func PrivateSockets() []string { return datadir.PrivateSockets() }
 
 // Shelves lists the directories on this machine in which the user's peers may have left files of jobs. dirs are further

@@ -76,6 +76,8 @@ type Node struct {
 	output   *output.Files
 	port     *httpport.Port
 	socket   *socket.Socket
+	// defaultSocket is nil unless a provisioned peer has found it free.
+	defaultSocket *socket.Socket
 
 	// These parts only observe.
 	book     *history.Book
@@ -143,6 +145,7 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	n.names.Open()
 	freezeLogs := sync.OnceFunc(func() { n.loop.Do(&msg.Stopping{}) })
 	stop := context.AfterFunc(ctx, func() {
+		n.awaitGoodbyes()
 		n.detached.PassAllOn()
 		freezeLogs() // or a worker that ends with the context would be logged as crashed, and use up a restart
 		n.cancel()
@@ -168,6 +171,12 @@ func (n *Node) Run(ctx context.Context, ready func(Ready)) error {
 	}
 	if n.cfg.Simulation == nil {
 		parts = append(parts, n.launcher.Run, n.socket.Run)
+	}
+	if n.cfg.leavesPast() {
+		parts = append(parts, n.preparePast)
+	}
+	if n.defaultSocket != nil {
+		parts = append(parts, n.defaultSocket.Run)
 	}
 	errs := make(chan error, len(parts))
 	inner, cancelParts := context.WithCancel(context.WithoutCancel(ctx))
@@ -231,6 +240,7 @@ func (n *Node) endAll() {
 		}
 	})
 	n.socket.Close()
+	n.defaultSocket.Close()
 	n.conns.Stop()
 	n.loop.Wait()
 }

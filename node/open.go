@@ -97,6 +97,12 @@ func (n *Node) open() (err error) {
 	if n.socket, err = socket.Listen(n.cfg.Socket, accepted, n.log); err != nil {
 		return err
 	}
+	if n.cfg.Provisioned {
+		var err error
+		if n.defaultSocket, err = socket.Listen(ipc.DefaultSocket(), accepted, n.log); err != nil {
+			n.log.Info("programs on this machine do not find this peer by default", "err", err)
+		}
+	}
 	n.dir.NoteSecrets(n.secrets(), n.log)
 	return nil
 }
@@ -168,6 +174,9 @@ func (n *Node) openLauncher() (err error) {
 		}
 	}
 	n.pythons, err = workers.FindPythons(n.cfg.Pythons, n.dir.Packages(), n.launcher, &isolation)
+	if err == nil {
+		n.pythons.OutlastCluster = n.cfg.Provisioned
+	}
 	return errors.Join(tooWeak, err)
 }
 
@@ -191,6 +200,7 @@ func (n *Node) secrets() []string {
 func (n *Node) close() {
 	n.cancel()
 	n.socket.Close()
+	n.defaultSocket.Close()
 	n.mesh.Close()
 	n.files.Close()
 	if n.launcher != nil {
@@ -203,5 +213,6 @@ func (n *Node) close() {
 		n.loop.Close()
 	}
 	n.leaveHistory()
+	n.leavePast()
 	n.dir.Close()
 }

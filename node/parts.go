@@ -298,8 +298,8 @@ func (n *Node) openQueries() (err error) {
 		Tier: workers.Tier(n.launcher), Client: c.Client, Simulated: c.Simulation != nil, HasPage: c.Page != nil,
 		Registerer: n.registry, Logger: n.log,
 	}
-	if c.Simulation == nil && c.HistorySize > 0 && (!n.dir.Private || n.dir.Delegator != "") {
-		cfg.HistoryDir, cfg.HistorySize = datadir.HistoryIn(n.dir.Path), c.HistorySize
+	if size := n.historySize(); size > 0 {
+		cfg.HistoryDir, cfg.HistorySize = datadir.HistoryIn(n.dir.Path), size
 	}
 	cfg.Drain = n.obeyDrain
 	n.queries, err = queryserver.New(cfg)

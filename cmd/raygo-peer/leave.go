@@ -49,7 +49,8 @@ func (l *leaving) flags(fs *pflag.FlagSet) {
 		"with --idle-timeout, keep running while connected to the peer with this `ID`. Also takes stdin (while stdin "+
 			"is open) or host:port (any peer at that address; a peer that is replaced there is declared lost)")
 	fs.StringVar(&l.scaledBy, "scaled-by", "",
-		"with --idle-timeout, keep running while any peer has work and the autoscaler's peer `ID` is unreachable")
+		"`ID` of the peer of raygo up: also listen at the default socket, keep installed packages, and with "+
+			"--idle-timeout keep running while any peer has work and that one is unreachable")
 }
 
 func (l *leaving) check() error {

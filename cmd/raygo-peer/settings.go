@@ -165,6 +165,7 @@ func (s *settings) configuration(errOut io.Writer) (node.Config, error) {
 	}
 	cfg := s.node
 	cfg.CPUs, cfg.GPUs = s.cpus, int(s.gpus)
+	cfg.Provisioned = s.leave.scaledBy != ""
 	cfg.Logger = s.logger(errOut)
 	if cfg.MaxWorkers < 0 || cfg.MaxTasks < 1 || cfg.MaxEvents < 0 {
 		return cfg, usagef("--max-workers, --max-tasks and --max-events are counts: " +

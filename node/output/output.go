@@ -125,7 +125,8 @@ func Open(dir string) (*Files, error) {
 	}
 	var found []fs.FileInfo
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() && filepath.Ext(e.Name()) != marksSuffix {
+		info, err := os.Stat(filepath.Join(dir, e.Name())) // it may be a link
+		if err == nil && info.Mode().IsRegular() && filepath.Ext(e.Name()) != marksSuffix {
 			found = append(found, info)
 		}
 	}

@@ -33,6 +33,14 @@ func (l *Files) Spare(runs func(raygo.JobID) bool) {
 	l.runs = runs
 }
 
+// Shrink lowers the limit, and removes the files that are beyond it.
+func (l *Files) Shrink(limit int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = limit
+	l.makeRoom(nil)
+}
+
 // makeRoom removes files, except latest, until all are within the limit. The mutex is held.
 func (l *Files) makeRoom(latest *logFile) {
 	others := func(yield func(raygo.JobID, int64) bool) {

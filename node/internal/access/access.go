@@ -45,6 +45,15 @@ func (c Caller) MayUse(identity string) bool {
 // IsClusters reports whether the caller shares the names of actors with the key's holders.
 func (c Caller) IsClusters() bool { return c.HasKey || c.Shares }
 
+// Identities returns the identities of the jobs that are the caller's own. The machines that raygo up starts for a
+// holder of the cluster's key belong to ClusterUser.
+func (c Caller) Identities() []string {
+	if c.HasKey {
+		return []string{c.Identity, UserPrefix + ClusterUser}
+	}
+	return []string{c.Identity}
+}
+
 // SharesSecretsWith reports whether the machines of two callers get the secret variables of each other's jobs. Unlike
 // for the names of actors, a token without a user is not enough: it does not say whose machine has joined.
 func (c Caller) SharesSecretsWith(other Caller) bool {

@@ -56,6 +56,7 @@ type Dir struct {
 	OwnShelf   string
 	namedShelf *lockdir.Shared // holds a Shelf that the user has named; may be nil
 	usersShelf *lockdir.Shared // holds keptDir; may be nil
+	packages   *os.File        // holds the directory of KeepPackages; may be nil
 	// madeInHome has the directories that were made for keptDir, the deepest first.
 	madeInHome []string
 
@@ -137,6 +138,12 @@ func (d *Dir) OwnSocket() (path string, err error) {
 // keysDir is the directory of the peer's keys in its data directory.
 const keysDir = "keys"
 
+// The directories of the history and of the output of workers in a data directory.
+const (
+	historyDir = "history"
+	logsDir    = "logs"
+)
+
 // keyName is the file of the peer's own key in keysDir.
 const keyName = "peer.key"
 
@@ -147,7 +154,7 @@ func (d *Dir) Keys() string { return filepath.Join(d.Path, keysDir) }
 func (d *Dir) Tmp() string { return filepath.Join(d.scratch, "tmp") }
 
 // Logs has the output of workers.
-func (d *Dir) Logs() string { return filepath.Join(d.Path, "logs") }
+func (d *Dir) Logs() string { return filepath.Join(d.Path, logsDir) }
 
 // Programs has the programs that the peer keeps.
 func (d *Dir) Programs() string { return filepath.Join(d.Path, "programs") }
@@ -156,7 +163,14 @@ func (d *Dir) Programs() string { return filepath.Join(d.Path, "programs") }
 func (d *Dir) JobLogs() string { return filepath.Join(d.Path, "detached") }
 
 // Packages has the Python packages that the peer has installed.
-func (d *Dir) Packages() string { return filepath.Join(d.Path, "python") }
+func (d *Dir) Packages() string {
+	if d.packages != nil {
+		return d.packages.Name()
+	}
+	return filepath.Join(d.Path, packagesDir)
+}
+
+const packagesDir = "python"
 
 // Cache has the results of memoized calls. temporary says that the data directory does not last, so they go into the
 // user's default one. It returns "" if the user has none.
@@ -179,7 +193,7 @@ func UsersCache() string {
 }
 
 // HistoryIn is where a data directory keeps the archive of ended jobs.
-func HistoryIn(dataDir string) string { return filepath.Join(dataDir, "history") }
+func HistoryIn(dataDir string) string { return filepath.Join(dataDir, historyDir) }
 
 // MembershipIn is where a data directory keeps the peer's membership: among its keys.
 func MembershipIn(dataDir string) string { return filepath.Join(dataDir, keysDir, "cluster") }

@@ -75,8 +75,40 @@ func (d *Dir) holdUsersShelf() string {
 	return shelf
 }
 
+// KeepPackages makes Packages a directory that outlasts the peer, if its jobs run on a shelf that does. Cleaners of a
+// temporary shelf would leave half of a package. The directory serves one peer at a time, since each removes the
+// packages that its own jobs do not use.
+func (d *Dir) KeepPackages() {
+	path := filepath.Join(d.Shelf, packagesDir)
+	if d.Shelf == "" || d.Shelf != d.LastingShelf || os.MkdirAll(path, 0o700) != nil {
+		return
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return
+	}
+	if unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+		_ = dir.Close()
+		return
+	}
+	d.packages = dir
+}
+
+// releasePackages undoes KeepPackages, and removes the directory if nothing was installed.
+func (d *Dir) releasePackages() {
+	if d.packages == nil {
+		return
+	}
+	identities, _ := d.packages.Readdirnames(0) // what is not listed stays
+	for _, name := range append(identities, "") {
+		_ = unix.Rmdir(filepath.Join(d.packages.Name(), name)) // it fails unless the directory is empty
+	}
+	_ = d.packages.Close()
+}
+
 // releaseShelves removes the shelves that are empty and unused, so that a program without files leaves nothing behind.
 func (d *Dir) releaseShelves() {
+	d.releasePackages()
 	d.namedShelf.Release()
 	d.usersShelf.Release()
 	for _, dir := range d.madeInHome {

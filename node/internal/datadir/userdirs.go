@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
@@ -197,23 +200,25 @@ func (u *userDirs) close() {
 	u.private = nil
 }
 
-// PrivateSockets lists the sockets of this user's private peers that have the same TMPDIR. The peer of
-// one may have ended.
+// PrivateSockets lists the sockets of this user's private peers that have the same $TMPDIR or $RAY_TMPDIR, the newest
+// first. The peer of one may have ended. Python's _peer.private_address does the same.
 func PrivateSockets() []string {
-	parent := privateParentIn(os.TempDir())
-	if ipc.CheckSocketDir(filepath.Join(parent, "any")) != nil { // another user could have put them there
-		return nil
-	}
-	dirs, _ := os.ReadDir(parent) // then there are none
-	var sockets []string
-	for _, dir := range dirs {
-		socket := filepath.Join(parent, dir.Name(), "peer.sock")
-		if target, err := os.Readlink(socket); err == nil { // see socketIn
-			socket = target
+	made := map[string]time.Time{}
+	for _, tmp := range []string{os.TempDir(), cmp.Or(os.Getenv("RAY_TMPDIR"), os.TempDir())} {
+		parent := privateParentIn(tmp)
+		if ipc.CheckSocketDir(filepath.Join(parent, "any")) != nil { // another user could have put them there
+			continue
 		}
-		if _, err := os.Stat(socket); err == nil {
-			sockets = append(sockets, socket)
+		dirs, _ := os.ReadDir(parent) // then there are none
+		for _, dir := range dirs {
+			socket := filepath.Join(parent, dir.Name(), "peer.sock")
+			if target, err := os.Readlink(socket); err == nil { // see socketIn
+				socket = target
+			}
+			if info, err := os.Stat(socket); err == nil {
+				made[socket] = info.ModTime()
+			}
 		}
 	}
-	return sockets
+	return slices.SortedFunc(maps.Keys(made), func(a, b string) int { return made[b].Compare(made[a]) })
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/internal/raytoken"
 	"github.com/raygo/raygo/node/launch"
@@ -161,7 +162,7 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 	j.Isolation, j.MapsRefs = t.RequireIsolation, h.MapsRefs
 	j.ByKey, j.FormerUser = t.Self.Caller().IsClusters(), t.Self.Caller().FormerUser()
 	j.Own = uid == os.Getuid() || uid == 0
-	j.Login = loginOf(uid)
+	j.Login = hostnames.Login(uid)
 	j.Private = h.Private
 	if t.Self.Membership != nil { // other members read a job's variables, and its log stores them
 		j.Env = raytoken.Without(j.Env)

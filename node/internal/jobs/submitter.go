@@ -1,9 +1,6 @@
 package jobs
 
 import (
-	"os"
-	"os/user"
-	"strconv"
 	"strings"
 
 	"github.com/raygo/raygo/node/member"
@@ -13,17 +10,6 @@ import (
 
 // maxLogin bounds what a row shows of a login, which is another member's text.
 const maxLogin = 128
-
-// loginOf names an account of this machine as NAME@HOST.
-func loginOf(uid int) string {
-	name := strconv.Itoa(uid) // a container's user often has no name
-	if account, err := user.LookupId(name); err == nil {
-		name = account.Username
-	}
-	host, _ := os.Hostname() // the name alone still helps
-	host, _, _ = strings.Cut(host, ".")
-	return name + "@" + host
-}
 
 // describeSubmitter fills in whose a job is, and by which membership it came.
 func describeSubmitter(r *ipc.JobRow, info *wire.JobInfo) {

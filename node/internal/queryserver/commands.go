@@ -24,6 +24,8 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 		return s.drain(ctx, a, q)
 	case ipc.QueryPresence:
 		return s.Mesh.States(q.Filters), nil
+	case ipc.QueryIdentities:
+		return a.Caller.Identities(), nil
 	case ipc.QueryReplay:
 		return s.replay(ctx, a, q)
 	case ipc.QueryInvite, ipc.QueryToken, ipc.QueryRenew, ipc.QueryRevoke, ipc.QueryMembers, ipc.QueryMembership,

@@ -16,6 +16,8 @@ import (
 // Pythons are a peer's interpreters, and the packages that it has installed for them.
 type Pythons struct {
 	Packages *python.Cache
+	// OutlastCluster says that the packages are kept for peers of later clusters.
+	OutlastCluster bool
 
 	offered []python.Interpreter // to the jobs of other peers
 	named   bool                 // the user chose them, and allows no others
@@ -76,6 +78,9 @@ func (pool *Pool) holdPython(j *jobs.Job, spec *launch.Spec) *pythonJob {
 			Have: pool.Pythons.offered, Only: pool.Pythons.named, Cache: pool.Pythons.Packages, Identity: j.BelongsTo,
 			Stranger: pool.Launcher.TierOf(spec) == launch.TierUser, Archive: j.Archive,
 		}}
+		if j.Own && pool.Pythons.OutlastCluster { // the user has another identity in the next cluster
+			py.Identity = ""
+		}
 		if j.Own { // any member can claim an identity, and must not leave packages for jobs that run as this user
 			py.Identity += "\x00own"
 		}
