@@ -73,8 +73,9 @@ func newConfig(opts []InitOption) (config, error) {
 	return c, nil
 }
 
-// Address names the peer to attach to: unix:///path of its socket, or a libp2p
-// multiaddr that ends in /p2p/ID, or host:port.
+// Address names the peer to attach to: unix:///path of its socket, a libp2p multiaddr that ends in /p2p/ID,
+// host:port or ray://host. "auto" is this user's peer, or else the cluster that this machine has joined. "local" is a
+// private peer.
 func Address(address string) InitOption {
 	return func(c *config) error { c.address = address; return nil }
 }

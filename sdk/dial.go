@@ -25,14 +25,14 @@ import (
 const AddressEnv = "RAYGO_ADDRESS"
 
 // PlaceEnv names the environment variable in which a launcher describes the peer that it chose,
-// such as "on a private peer". The program prints that in its first line. The value "told"
+// such as "in the cluster of …". The program prints that in its first line. The value "told"
 // suppresses the line.
 const PlaceEnv = "RAYGO_PLACE"
 
 // connect finds a peer and connects to it. It uses the first of: the given dialer or address,
 // $RAYGO_ADDRESS, the embedded peer, a peer at the default socket, a private peer. It stores the
-// choice in c, so that the session reconnects to the same place. If the program named no peer,
-// c.place describes the choice.
+// choice in c, so that the session reconnects to the same place. If only the variable has named a
+// peer, c.place describes that.
 func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 	if c.conn != nil {
 		conn, err := c.conn(ctx)
@@ -41,28 +41,24 @@ func connect(ctx context.Context, c *config) (*ipc.Conn, func() error, error) {
 	if c.dialer != nil {
 		return dialBy(ctx, c.dialer)
 	}
-	if c.address != "" {
-		return connectTo(ctx, c, c.address)
-	}
-	if address := os.Getenv(AddressEnv); address != "" {
-		c.place = cmp.Or(os.Getenv(PlaceEnv), "at the peer that $"+AddressEnv+" names")
+	address := cmp.Or(c.address, os.Getenv(AddressEnv))
+	if address != "" && address != localAddress {
+		if c.address == "" {
+			c.place = cmp.Or(os.Getenv(PlaceEnv), "at the peer that $"+AddressEnv+" names")
+		}
 		c.address = address
 		return connectTo(ctx, c, address)
 	}
 	if c.own != nil {
 		c.dialer = c.own
-		c.place = "on a peer inside it; $" + AddressEnv + " selects another"
 		return dialBy(ctx, c.dialer)
 	}
-	socket := ipc.DefaultSocket()
-	if ipc.CheckSocketDir(socket) == nil {
+	if socket := ipc.DefaultSocket(); address == "" && ipc.CheckSocketDir(socket) == nil {
 		if conn, err := dialSocket(ctx, socket); err == nil {
 			c.address = "unix://" + socket
-			c.place = "at the peer of this machine, " + c.address
 			return conn, nil, nil
 		}
 	}
-	c.place = "on a private peer, since none listens at unix://" + socket
 	c.dialer = func(ctx context.Context) (string, func() error, error) { return startPeer(ctx, c.cleanup, "--private") }
 	return dialBy(ctx, c.dialer)
 }
@@ -94,8 +90,12 @@ func sayPlace(place, address string) {
 	fmt.Fprintf(os.Stderr, "(raygo) this program runs %s; see it: %s\n", place, see)
 }
 
-// autoAddress is the peer at the default socket, or else the cluster that this machine has joined.
-const autoAddress = "auto"
+const (
+	// autoAddress is the peer at the default socket, or else the cluster that this machine has joined.
+	autoAddress = "auto"
+	// localAddress is a private peer, or the embedded one.
+	localAddress = "local"
+)
 
 // connectTo connects to the peer at address. For one on another machine it starts a local peer as a
 // bridge, and returns the function that stops that.
@@ -114,7 +114,7 @@ func connectTo(ctx context.Context, c *config, address string) (*ipc.Conn, func(
 	}
 	multiaddr := strings.HasPrefix(address, "/") && strings.Contains(address, "/p2p/")
 	if address != autoAddress && !multiaddr && hostport.Peer(address) == address {
-		return nil, nil, fmt.Errorf("address %q: want unix:///path/to/socket, auto, host:port, "+
+		return nil, nil, fmt.Errorf("address %q: want auto, local, unix:///path/to/socket, ray://host, host:port, "+
 			"or a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3…", address)
 	}
 	socket, stop, err := startPeer(ctx, c.cleanup, "--private", "--bridge", address)

@@ -48,8 +48,7 @@ func openSession(ctx context.Context, conf config) (*Session, error) {
 		s.dropPeer()
 		return nil, err
 	}
-	// a private peer has no address but its socket
-	sayPlace(s.conf.place, cmp.Or(s.conf.address, "unix://"+a.welcome.Socket))
+	sayPlace(s.conf.place, s.conf.address)
 	s.ctx, s.over = context.WithCancelCause(context.Background())
 	s.now.Store(s.scopeOn(a))
 	s.keeper.Go(s.keep)

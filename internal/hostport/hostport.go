@@ -39,8 +39,21 @@ func Multiaddr(address string) string {
 // dottedName matches a DNS name with a dot. A single word is more likely a mistake than a host.
 var dottedName = regexp.MustCompile(`^([\w-]+\.)+[A-Za-z][\w-]*\.?$`)
 
-// Peer is Multiaddr for the address of another peer, which may also be a DNS name without a port.
+// rayClient matches the address of Ray Client. Its usual port stands for that of the head of 'ray start'.
+var rayClient = regexp.MustCompile(`^ray://([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d+))?/?$`)
+
+const rayClientPort, rayHeadPort = "10001", "6379"
+
+// Peer is Multiaddr for the address of another peer, which may also be a DNS name without a port, or
+// ray://HOST[:PORT].
 func Peer(address string) string {
+	if m := rayClient.FindStringSubmatch(address); m != nil {
+		port := m[2]
+		if port == "" || port == rayClientPort {
+			port = rayHeadPort
+		}
+		return Multiaddr(m[1] + ":" + port)
+	}
 	if dottedName.MatchString(address) && !strings.HasSuffix(address, ".sock") {
 		address = net.JoinHostPort(address, DefaultPort)
 	}

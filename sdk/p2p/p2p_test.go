@@ -81,7 +81,7 @@ func TestTheZeroConfigIsAPrivatePeer(t *testing.T) {
 }
 
 // An address that the user gives wins over the peer that the program carries, and the
-// program says where it runs unless it chose that itself.
+// program says where it runs if only the variable has chosen that.
 func TestAGivenAddressWins(t *testing.T) {
 	p, err := p2p.Start(t.Context(), config(t))
 	if err != nil {
@@ -107,8 +107,10 @@ func TestAGivenAddressWins(t *testing.T) {
 		!strings.Contains(note, p.Address()) {
 		t.Errorf("with $%s it runs at %s, not %s, and says %q", raygo.AddressEnv, peer, p.ID(), note)
 	}
-	if peer, note := at("", ""); peer == p.ID() || strings.Count(note, "\n") != 1 || !strings.Contains(note, "inside") {
-		t.Errorf("without an address it runs at %s, and says %q", peer, note)
+	for _, address := range []string{"", "local"} {
+		if peer, note := at(address, ""); peer == p.ID() || note != "" {
+			t.Errorf("with the address %q it runs at %s, and says %q", address, peer, note)
+		}
 	}
 }
 

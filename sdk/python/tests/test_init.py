@@ -88,7 +88,8 @@ def test_a_bad_setting_is_named(keywords, named):
     assert not raygo.is_initialized()
 
 
-def test_no_job_begins_unasked(monkeypatch):
+def test_no_job_begins_unasked(monkeypatch, tmp_path):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))  # where it finds no private peer of another test
     assert raygo.util.get_node_ip_address()
     with pytest.raises(state.RayStateApiException, match="no peer answers"):
         state.list_jobs()

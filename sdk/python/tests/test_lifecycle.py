@@ -52,24 +52,24 @@ def test_a_ray_program_runs_unchanged_and_its_last_lines_are_shown(tmp_path):
     """
     out, err = output(tmp_path, source)
     assert re.fullmatch(r"\(greet pid=\d+\) hello argument\n", out)
-    assert re.fullmatch(r"\(raygo\) this program runs .*\n\(greet pid=\d+\) raygo.exceptions\n", err)
+    assert re.fullmatch(r"\(greet pid=\d+\) raygo.exceptions\n", err)
 
 
-def test_a_program_that_names_no_peer_says_once_where_it_runs(monkeypatch, capsys, request):
+def test_a_program_says_once_where_it_runs_if_commands_cannot_find_that(monkeypatch, capsys, request, tmp_path):
     def said(*address, **offer):
         with raygo.init(*address, **offer):
             return capsys.readouterr().err.removeprefix("(raygo) this program runs ")
 
     monkeypatch.setattr("raygo._driver._driver._places_announced", set())
-    assert said().startswith(f"on a private peer, since none listens at {_peer.default_address()}; see it: ")
-    assert said(num_cpus=1).startswith("on a private peer; $RAYGO_ADDRESS selects another; see it: ")
+    assert said() == said(num_cpus=1) == ""
+    assert said(_temp_dir=str(tmp_path)).startswith(f"on a private peer in {tmp_path}; see it: ")
 
     peer = _peer.PrivatePeer(["--num-cpus=1"])
     request.addfinalizer(peer.stop)
     assert said(peer.address) == ""
     with monkeypatch.context() as patch:
         patch.setattr(_peer, "default_address", lambda: peer.address)
-        assert said() == f"at the peer of this machine, {peer.address}; see it: raygo dashboard\n"
+        assert said() == ""
 
     monkeypatch.setenv("RAYGO_ADDRESS", peer.address)
     monkeypatch.setenv("RAYGO_HINTS", "off")
@@ -81,6 +81,24 @@ def test_a_program_that_names_no_peer_says_once_where_it_runs(monkeypatch, capsy
     assert said().startswith("where its launcher says; see it: ")
     monkeypatch.setenv("RAYGO_PLACE", "told")
     assert said() == ""
+
+
+def test_the_command_ray_finds_the_private_peer_of_a_running_program(monkeypatch, tmp_path):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    raygo.init(num_cpus=1)
+    raygo.get(raygo.remote(lambda: 1).remote())
+    monkeypatch.delenv("RAYGO_PARENT_ADDRESS")  # as in another terminal
+    assert "FINISHED: 1" in run(sys.executable, "-m", "raygo", "ray", "summary", "tasks").stdout
+    assert " CPU" in run(sys.executable, "-m", "raygo", "ray", "status").stdout
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="a bare raise keeps the old traceback")
+def test_the_error_of_a_task_has_only_the_users_frames():
+    raygo.init(num_cpus=1)
+    with pytest.raises(ZeroDivisionError) as raised:
+        raygo.get(raygo.remote(lambda: 1 / 0).remote())
+    assert [entry.path for entry in raised.traceback] == [Path(__file__)]
 
 
 @pytest.mark.linux("titles of processes")

@@ -13,7 +13,7 @@ from raygo._objects._generators import ObjectRefGenerator
 from raygo._objects._refs import ObjectRef, stale
 from raygo._objects._session import Session
 from raygo._protocol import _wire
-from raygo.exceptions import GetTimeoutError, NodeDiedError
+from raygo.exceptions import GetTimeoutError, NodeDiedError, RayError
 
 T = TypeVar("T")
 Waitable = TypeVar("Waitable", bound=ObjectRef[Any] | ObjectRefGenerator[Any])
@@ -87,10 +87,14 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
             if isinstance(ref._entry.session.error, NodeDiedError):
                 ref._entry.session.check()
             raise stale(ref)
-    if session.detached:
-        values = _reach.repeating(session, timeout, lambda now, left: _store.get(now, refs, left))
-    else:
-        values = _store.get(session, refs, timeout)
+    try:
+        if session.detached:
+            values = _reach.repeating(session, timeout, lambda now, left: _store.get(now, refs, left))
+        else:
+            values = _store.get(session, refs, timeout)
+    except RayError as error:
+        error.__traceback__ = None  # The frames in here say nothing about it. A bare raise does not add this one.
+        raise
     return values[0] if single else values
 
 

@@ -240,21 +240,18 @@ _places_announced: set[str] = set()
 
 
 def _say_place(driver: Driver) -> None:
-    """Print, once, which peer was chosen for a program that named none. The words follow sdk/dial.go."""
+    """Print, once, which peer was chosen for a program that named none, unless commands find it by themselves.
+
+    The words follow sdk/dial.go.
+    """
     default, chosen = _peer.default_address(), driver.settings.place
     named = chosen.address if chosen.address not in ("auto", "local") else None
     if named:
         place = os.environ.get("RAYGO_PLACE") or f"at the peer that ${chosen.variable} names"
-    elif chosen.address == "local":
-        place = f"on a private peer, as ${chosen.variable} says"
-    elif not driver.private:
-        place = f"at the peer of this machine, {driver.address}"
-    elif chosen.address == "auto":
-        place = "in the cluster that this machine has joined"
-    elif chosen.own:
-        place = "on a private peer; $RAYGO_ADDRESS selects another"
+    elif driver.private and chosen.temp_dir not in (None, os.environ.get("RAY_TMPDIR")):
+        place = f"on a private peer in {chosen.temp_dir}"
     else:
-        place = f"on a private peer, since none listens at {default}"
+        return
     if place == "told" or place in _places_announced or os.environ.get("RAYGO_HINTS") == "off":
         return
     _places_announced.add(place)

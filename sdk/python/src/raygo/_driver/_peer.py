@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import select
@@ -87,6 +88,22 @@ def dial_own(address: str) -> socket.socket | None:
             return dial(address)
     except OSError:
         pass
+    return None
+
+
+def private_address() -> str | None:
+    """Return the socket of this user's newest private peer that answers. Go's PrivateSockets looks in the same way."""
+    import glob  # programs start faster without it
+
+    made = {}
+    for temp in filter(None, (os.environ.get("TMPDIR") or "/tmp", os.environ.get("RAY_TMPDIR"))):
+        for path in glob.glob(f"{glob.escape(os.path.abspath(temp))}/raygo-p{os.geteuid()}/*/peer.sock"):
+            with contextlib.suppress(OSError):  # its peer has just ended
+                made[f"unix://{os.path.realpath(path)}"] = os.stat(path).st_mtime
+    for address in sorted(made, key=made.__getitem__, reverse=True):
+        if sock := dial_own(address):
+            sock.close()
+            return address
     return None
 
 

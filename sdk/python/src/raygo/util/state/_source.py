@@ -9,7 +9,7 @@ import socket
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from raygo._driver import _driver, _settings
+from raygo._driver import _driver, _peer, _settings
 from raygo._objects import _session
 from raygo._protocol import _connection, _hello, _queries
 from raygo.util.state.exception import ServerUnavailable
@@ -28,6 +28,18 @@ def asking(address: str | None) -> Iterator[Ask]:
             yield functools.partial(_queries.ask, sock)
 
 
+def _connect(place: _settings.Place) -> tuple[socket.socket, _peer.PrivatePeer | None]:
+    """Connect as a program does. Without a cluster, take the private peer of a program that runs."""
+    if place.address == "local" and (running := _peer.private_address()):
+        return _peer.dial(running), None
+    try:
+        return _driver.connect(place)
+    except ConnectionError:
+        if place.address == "auto" and (running := _peer.private_address()):
+            return _peer.dial(running), None
+        raise
+
+
 @contextlib.contextmanager
 def connected(address: str | None) -> Iterator[socket.socket]:
     """Give a connection that carries nothing but questions."""
@@ -35,7 +47,7 @@ def connected(address: str | None) -> Iterator[socket.socket]:
     if session and address in (None, "auto", "local"):
         address = session.address
     try:
-        sock, private = _driver.connect(_settings.place(address or "auto", {}, {}, None, stays=False))
+        sock, private = _connect(_settings.place(address or "auto", {}, {}, None, stays=False))
     except ConnectionError as error:
         raise ServerUnavailable(str(error)) from None
     try:
