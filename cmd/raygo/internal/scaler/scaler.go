@@ -65,6 +65,8 @@ type Pool struct {
 	Labels Labels `json:"labels,omitempty"`
 	// Drained says that an operator has taken its host out of service, so it gives no machine.
 	Drained bool `json:"-"`
+	// Dropped says that the user no longer lists its host. It gives no machine, and the one that it has must leave.
+	Dropped bool `json:"dropped,omitempty"`
 
 	// Failures counts the failures since a machine last joined, and Failure describes the latest.
 	Failures int    `json:"failures,omitempty"`
@@ -218,6 +220,9 @@ func Decide(now time.Time, c *Cluster) Plan {
 		if goes {
 			d.Remove = append(d.Remove, r)
 		}
+		if c.Pools[m.Pool].Dropped { // other hosts do not wait for it to leave
+			continue
+		}
 		d.count++
 		d.used[m.Pool]++
 		if m.Kept {
@@ -302,6 +307,8 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 		if !m.Kept && len(d.Demands) == 0 && !d.cutOff && d.now.Sub(d.Since) >= d.Idle {
 			r.Why, r.Failure = "is not needed any more", false
 		}
+	case m.Peer == "" && d.Pools[m.Pool].Dropped:
+		r.Why, r.Failure = "is no longer listed", false
 	case m.Awaited, d.cutOff && m.State == provider.Unknown:
 	case overdue && m.Peer == "":
 		r.Why = fmt.Sprintf("did not join within %s; it must be able to connect to this machine", timeout)
@@ -318,8 +325,8 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 // mayAdd reports whether a pool may give another machine. After a failure it gives one at a time.
 func (d *decision) mayAdd(pool int) bool {
 	p := &d.Pools[pool]
-	return d.count < d.Max && d.used[pool] < p.Size && !p.Drained && !d.now.Before(p.Retry) &&
-		(p.Failures == 0 || d.starting[pool] == 0)
+	return d.count < d.Max && d.used[pool] < p.Size && !p.Drained && !p.Dropped &&
+		!d.now.Before(p.Retry) && (p.Failures == 0 || d.starting[pool] == 0)
 }
 
 // add plans one more machine from a pool.
@@ -368,7 +375,7 @@ func (d *decision) serve(demand Demand) {
 		}
 	}
 	for pool := range d.Pools {
-		if d.Pools[pool].Offer != nil || namesPeers(demand.Selector) {
+		if d.Pools[pool].Offer != nil || d.Pools[pool].Dropped || namesPeers(demand.Selector) {
 			continue
 		}
 		possible = true
@@ -404,7 +411,7 @@ func (d *decision) selector(demand Demand) string {
 
 // suits reports whether the pool's next machine is known to fit a task.
 func (p *Pool) suits(shape Resources, selector string) bool {
-	return p.Offer != nil && fits(p.Offer, shape) && matches(selector, p.nextLabels())
+	return !p.Dropped && p.Offer != nil && fits(p.Offer, shape) && matches(selector, p.nextLabels())
 }
 
 func matches(selector string, labels Labels) bool {

@@ -37,8 +37,11 @@ func Hosts(localPeer string) (hosts []Host) {
 	if err != nil || s.Peer != localPeer {
 		return nil
 	}
-	for pool, name := range s.Config.Hosts {
-		h := Host{Name: name, mark: d.drainMark(pool)}
+	for pool := range s.Pools {
+		if s.Pools[pool].Host == "" || s.Pools[pool].Dropped {
+			continue
+		}
+		h := Host{Name: s.Pools[pool].Host, mark: d.drainMark(pool)}
 		for _, m := range s.Machines {
 			if m.Pool == pool && !m.Removing {
 				h.Peer, h.Starting = m.Peer, m.Peer == ""
@@ -67,7 +70,7 @@ func DrainedNote(host string) string {
 
 // ReadDrained sets Drained in the pools of s. A mark that cannot be read counts as present.
 func (d Dir) ReadDrained(s *State) {
-	for pool := range s.Config.Hosts {
+	for pool := range s.Pools {
 		_, err := os.Stat(d.drainMark(pool))
 		s.Pools[pool].Drained = !errors.Is(err, fs.ErrNotExist)
 	}

@@ -59,6 +59,7 @@ func (l *loop) observe(ctx context.Context) error {
 	l.followAddrs(status.Nodes.Rows)
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
 	l.discountOwnOutage(now)
+	l.drainDropped(ctx, c)
 	l.Demands = scaler.Shortfall(status.Requested, status.Nodes.Rows)
 	for _, d := range status.Demands {
 		if d.Waits == "" {

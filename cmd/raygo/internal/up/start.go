@@ -18,12 +18,17 @@ import (
 	"github.com/raygo/raygo/node/member"
 )
 
-// Run starts the cluster, or goes on with one whose scaler has died, and scales it. When ctx ends, it ends
+// Run starts the cluster, or takes over one that Resumable returns, and scales it. When ctx ends, it ends
 // the cluster, unless c.Background is set.
 func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
-	s, err := d.Orphaned(c)
+	s, err := d.Resumable(c)
 	if err != nil {
 		return err
+	}
+	if s != nil && d.Scaling(s) {
+		if err := stopProcess(s.PID, backgroundArg); err != nil {
+			return fmt.Errorf("stop the autoscaler: %w", err)
+		}
 	}
 	if s != nil {
 		if err := s.stopCleaner(d); err != nil {
@@ -57,31 +62,39 @@ func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	return errors.Join(err, l.end(context.WithoutCancel(ctx), d, notes))
 }
 
-// Orphaned returns the cluster that c asks for if that is up without a scaler, and nil if no cluster is up.
-// Any other cluster is an error.
-func (d Dir) Orphaned(c *Config) (*State, error) {
+// Resumable returns the cluster that c asks for if that is up without a scaler, or has SSH hosts and a scaler in the
+// background. It returns nil if no cluster is up. Any other cluster is an error.
+func (d Dir) Resumable(c *Config) (*State, error) {
 	s, err := d.Load()
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case d.Scaling(s):
+	case d.Scaling(s) && (!s.bothUseSSH(c) || !runs(s.PID, backgroundArg)):
 		return nil, errors.New("this machine has started a cluster already: " +
 			"'raygo up' shows it, and 'raygo down' ends it")
 	}
 	return s, s.askedFor(c)
 }
 
+// bothUseSSH reports whether both the cluster and c have SSH hosts.
+func (s *State) bothUseSSH(c *Config) bool { return len(s.Config.Hosts) > 0 && len(c.Hosts) > 0 }
+
 // askedFor returns an error unless c has the source of machines, the limits and the peers' settings
 // with which this cluster was started. These cannot change when it is resumed, because its machines
-// already run with them.
+// already run with them. Only SSH hosts and their number can.
 func (s *State) askedFor(c *Config) error {
 	was := &s.Config
-	if slices.Equal(was.Hosts, c.Hosts) && was.Slurm == c.Slurm && slices.Equal(was.SbatchArgs, c.SbatchArgs) &&
+	sameSize := s.bothUseSSH(c) || slices.Equal(was.Hosts, c.Hosts) && s.Min == c.Min && s.Max == c.Max
+	if sameSize && was.Slurm == c.Slurm && slices.Equal(was.SbatchArgs, c.SbatchArgs) &&
 		was.Add == c.Add && was.Remove == c.Remove && slices.Equal(was.PeerFlags, c.PeerFlags) && s.Grace == c.Grace &&
-		was.Listen == c.Listen && was.LocalCPUs == c.LocalCPUs && s.Min == c.Min && s.Max == c.Max && s.Idle == c.Idle {
+		was.Listen == c.Listen && was.LocalCPUs == c.LocalCPUs && s.Idle == c.Idle {
 		return nil
+	}
+	if s.bothUseSSH(c) {
+		return fmt.Errorf("this machine has started a cluster already, with other flags: change only the hosts, or "+
+			"end it with 'raygo down'; it was started by: %s", was.Command)
 	}
 	return fmt.Errorf("this machine has started a cluster already, with other flags, and its autoscaler has ended: "+
 		"'raygo down' ends the cluster, and this resumes it: %s", was.Command)
@@ -127,6 +140,11 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	if err := s.askedFor(c); err != nil {
 		return nil, err
 	}
+	if s.bothUseSSH(c) {
+		if err := s.takeHosts(d, c); err != nil {
+			return nil, err
+		}
+	}
 	was := s.Config
 	s.Config = *c
 	s.Config.WorkDir = was.WorkDir // the user's commands may name files in it
@@ -135,7 +153,7 @@ func resume(ctx context.Context, d Dir, s *State, c *Config, notes io.Writer) (_
 	if l.key, err = member.LoadAuthority(d.path(keyName)); err != nil {
 		return nil, fmt.Errorf("resume the cluster: %w; 'raygo down' ends it", err)
 	}
-	l.note("resuming the cluster whose autoscaler had ended")
+	l.note("resuming the cluster")
 	l.local = adoptLocalPeer(ctx, d, s)
 	if l.local != nil {
 		return l, nil

@@ -38,6 +38,8 @@ machines up to --max while tasks are waiting that could run on them. The extra
 machines leave after --idle-timeout without work. With --ssh and none of these three
 flags, all hosts stay until 'raygo down'.
 
+Repeat the command with other --ssh hosts to add the new ones and drain the rest.
+
 If the autoscaler crashes, the machines stay as long as any of them has work. They
 then leave, and --remove still runs. Repeat the command to start a new autoscaler.
 
@@ -105,9 +107,9 @@ func Up(s *cli.Flags) *cobra.Command {
 	f.Float64Var(&c.LocalCPUs, "local-cpus", 0, "CPUs of this machine that tasks may use")
 	f.StringVar(&c.Listen, "listen", up.AnyAddress, "`MULTIADDR` or host:port at which the machines reach this one")
 	f.BoolVar(&foreground, "foreground", false, "run the autoscaler in this process; Ctrl-C ends the cluster")
-	f.BoolVar(&c.Background, "background", false, "be the autoscaler that raygo up leaves in the background")
+	f.BoolVar(&c.Background, up.BackgroundFlag, false, "be the autoscaler that raygo up leaves in the background")
 	f.StringVar(&cleaner, up.CleanerFlag, "", "be the process that removes machines after the autoscaler's death")
-	f.Lookup("background").Hidden, f.Lookup(up.CleanerFlag).Hidden = true, true
+	f.Lookup(up.BackgroundFlag).Hidden, f.Lookup(up.CleanerFlag).Hidden = true, true
 	return cmd
 }
 

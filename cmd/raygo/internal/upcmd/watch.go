@@ -26,14 +26,17 @@ import (
 // queueWait is how long raygo up waits for machines that are queued.
 const queueWait = 15 * time.Second
 
+// drainWait is how long it waits for hosts that are no longer listed to leave.
+const drainWait = time.Minute
+
 // upInBackground starts the scaler, which is this command again with --background, in a session of
 // its own. It prints the scaler's messages until the first machines have joined or failed.
 func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
-	orphaned, err := dir.Orphaned(c)
+	resumed, err := dir.Resumable(c)
 	if err := errors.Join(err, os.MkdirAll(dir.Logs(), 0o700)); err != nil {
 		return err
 	}
-	if orphaned == nil {
+	if resumed == nil {
 		_ = os.Remove(dir.Log()) // it is the last cluster's, if there is one
 	}
 	self, err := platform.Executable()
@@ -53,7 +56,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	if _, err := messages.Seek(0, io.SeekEnd); err != nil {
 		return err
 	}
-	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--background", "--"}, c.SbatchArgs)
+	args := slices.Concat([]string{"up"}, givenFlags(cmd), []string{"--" + up.BackgroundFlag, "--"}, c.SbatchArgs)
 	child := outlivingCommand(self, args)
 	child.Stderr, child.SysProcAttr = log, &syscall.SysProcAttr{Setsid: true}
 	if err := child.Start(); err != nil {
@@ -76,7 +79,7 @@ func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 		state, err := dir.Load()
 		_, _ = io.Copy(cmd.ErrOrStderr(), messages)
 		if err == nil && state.PID == child.Process.Pid && settled(state, time.Since(begin)) {
-			return reportStart(cmd, dir, state, orphaned == nil)
+			return reportStart(cmd, dir, state, resumed == nil)
 		}
 	}
 }
@@ -113,11 +116,15 @@ func givenFlags(cmd *cobra.Command) (args []string) {
 // settled reports whether raygo up can stop waiting and report the start. That is when the Min
 // machines have been asked for, and each has joined, has failed, or is still queued after
 // queueWait. A scaler that takes over from another may have to remove that one's machines before it
-// asks for any.
+// asks for any. Hosts that are no longer listed must have left, for up to drainWait.
 func settled(s *up.State, waited time.Duration) bool {
 	staying := 0
 	for _, m := range s.Machines {
-		if m.Kept && !isLeaving(m) {
+		isDropped := s.Pools[m.Pool].Dropped
+		if isDropped && (m.Present || isLeaving(m)) && waited <= drainWait {
+			return false
+		}
+		if m.Kept && !isLeaving(m) && !isDropped {
 			staying++
 		}
 	}
@@ -141,7 +148,7 @@ func hasFailures(s *up.State) bool {
 func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error {
 	joined, queued := 0, 0
 	for _, m := range s.Machines {
-		if m.Peer != "" && !isLeaving(m) {
+		if m.Peer != "" && !isLeaving(m) && !s.Pools[m.Pool].Dropped {
 			joined++
 		} else if m.State == provider.Queued && !m.Removing {
 			queued++
@@ -199,7 +206,11 @@ func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 		r.Problems = append(r.Problems, up.CutOffNote)
 	}
 	for _, m := range state.Machines {
-		r.Machines = append(r.Machines, machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer})
+		row := machineRow{Name: m.Name, Host: m.Host, State: machineState(m), Peer: m.Peer}
+		if m.Present && state.Pools[m.Pool].Dropped {
+			row.State = "LEAVING"
+		}
+		r.Machines = append(r.Machines, row)
 	}
 	dir.ReadDrained(state)
 	for _, p := range state.Pools {
