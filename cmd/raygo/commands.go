@@ -28,7 +28,11 @@ const longHelp = `raygo runs programs on a cluster and shows what their tasks do
 Commands find the peer by --address, else $RAYGO_ADDRESS, else the default socket
 of raygo-peer, else in the cluster that this machine has joined. 'raygo run' and
 'raygo demo' start their own peers if there is none. --address local ignores the
-cluster that this machine has joined.
+cluster that this machine has joined. Without an address, commands also find the
+private peers of your programs, and the history that these leave when they end.
+
+A JOB is an ID, a unique beginning of one, or a name such as train.py, which stands
+for your latest job of that name. A command that needs a job defaults to your latest.
 
 An address is unix:///PATH, or the multiaddr of a remote peer. To reach a peer on
 another machine you must be a member of its cluster: pass --cluster-key, or pass
@@ -43,6 +47,7 @@ const helpExamples = `  raygo demo                        # see it work, with no
   raygo status
   raygo list tasks --filter state=FAILED --detail
   raygo summary tasks
+  raygo explain                     # why your latest job failed, and where its time went
   raygo explain TASK                # why it is where it is, or why it waits
   raygo logs JOB -f
   raygo timeline -o trace.json      # for chrome://tracing or ui.perfetto.dev`

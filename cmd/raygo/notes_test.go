@@ -13,7 +13,7 @@ func TestAPartialTimelineSaysSo(t *testing.T) {
 	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		return ipc.Timeline{Peers: ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}}, nil
 	})
-	_, out, errOut := try(t, "timeline", "--address", addr)
+	_, out, errOut := try(t, "timeline", "--all", "--address", addr)
 	if !strings.Contains(errOut, "1 of 2 peers answered, not far") || !strings.Contains(out, `"missing":["far"]`) {
 		t.Errorf("stdout %q, stderr %q", out, errOut)
 	}
@@ -23,7 +23,7 @@ func TestATimelineSaysWhatWasDropped(t *testing.T) {
 	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
 		return ipc.Timeline{Dropped: ipc.Dropped{Spans: 7}}, nil
 	})
-	_, out, errOut := try(t, "timeline", "--address", addr)
+	_, out, errOut := try(t, "timeline", "--all", "--address", addr)
 	if !strings.Contains(errOut, "spans: 7") || !strings.Contains(out, `"dropped":{"spans":7}`) {
 		t.Errorf("stdout %q, stderr %q", out, errOut)
 	}

@@ -23,6 +23,8 @@ type Client struct {
 	Socket string
 	// Reads says that the peer's role in its cluster only lets it read.
 	Reads bool
+	// Private says that the peer is a program's private one. Past says that it only shows those that have ended.
+	Private, Past bool
 	// request is the number of the latest query. Answers carry the number of their query.
 	request uint32
 	// after is the function that was given to After, or nil.

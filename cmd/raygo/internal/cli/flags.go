@@ -28,9 +28,9 @@ func (f *Flags) Printer(cmd *cobra.Command) show.Printer {
 	return show.Printer{Out: cmd.OutOrStdout(), Notes: cmd.ErrOrStderr(), Format: f.Format}
 }
 
-// Dial connects to the peer that the flags name. For a remote peer it starts a bridge, a peer in
+// DialCluster connects to the peer that the flags name. For a remote peer it starts a bridge, a peer in
 // this process that forwards to the cluster. The bridge stops when the client is closed.
-func (f *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
+func (f *Flags) DialCluster(cmd *cobra.Command) (*ask.Client, error) {
 	return f.connectOrParent(cmd.Context())
 }
 

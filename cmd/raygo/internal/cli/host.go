@@ -10,6 +10,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
 	"github.com/raygo/raygo/node/procs"
+	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
@@ -122,13 +123,13 @@ func (h *Hosted) Stop() error {
 func (h *Hosted) IsBridge() bool { return h.bridged != "" }
 
 // Where describes where a program runs if it connects to this peer. The program prints the phrase
-// in its first line of output.
+// in its first line of output, unless that is "told": commands find a peer of this machine by themselves.
 func (h *Hosted) Where() string {
 	switch {
 	case h.bridged != "":
 		return "in the cluster of " + h.bridged
-	case h.own != nil:
-		return "on a private peer that ends with it"
+	case h.own != nil, h.Address == "unix://"+ipc.DefaultSocket():
+		return "told"
 	}
 	return "at the peer " + h.Address
 }

@@ -122,16 +122,26 @@ func (p *Place) Connect(ctx context.Context) (*ask.Client, error) {
 // parentVariable has the address of the private peer of the Python program that has started this command.
 const parentVariable = "RAYGO_PARENT_ADDRESS"
 
+// isNamed reports whether the user has chosen a peer or a cluster. The variable's value "local" is no such choice: it
+// gives the shell's programs private peers, which its commands must then find.
+func (p *Place) isNamed() bool {
+	variable := os.Getenv(ask.Variable)
+	if variable == ask.Local {
+		variable = ""
+	}
+	return cmp.Or(p.Address, variable, p.Join, p.JoinFile, ask.Auto) != ask.Auto
+}
+
 // connectOrParent is Connect. If no address is given and no peer answers, it tries the private peer of the program
 // that has started this command, such as a notebook.
 func (p *Place) connectOrParent(ctx context.Context) (*ask.Client, error) {
 	c, err := p.Connect(ctx)
 	parent := os.Getenv(parentVariable)
-	isNamed := cmp.Or(p.Address, os.Getenv(ask.Variable), p.Join, p.JoinFile, ask.Auto) != ask.Auto
-	if !errors.Is(err, ask.ErrNoPeer) || parent == "" || isNamed {
+	if !errors.Is(err, ask.ErrNoPeer) || parent == "" || p.isNamed() {
 		return c, err
 	}
 	if ofParent, parentErr := ask.Dial(ctx, parent); parentErr == nil {
+		ofParent.Private = true
 		return ofParent, nil
 	}
 	return nil, err

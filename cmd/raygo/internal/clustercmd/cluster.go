@@ -111,7 +111,7 @@ same --user share their jobs, and those invited with --mine share this machine's
 			if err := owner.check(); err != nil {
 				return err
 			}
-			c, err := s.Dial(cmd)
+			c, err := s.DialCluster(cmd)
 			if err != nil {
 				return err
 			}

@@ -44,7 +44,7 @@ On the machine that ran 'raygo up --ssh', HOST may also be a name given to
 			if cmd.Flags().Changed("timeout") && (request.Timeout <= 0 || request.Undo) {
 				return cli.Usagef("--timeout must be positive, and cannot be combined with --undo")
 			}
-			c, err := s.Dial(cmd)
+			c, err := s.DialCluster(cmd)
 			if err != nil {
 				return err
 			}

@@ -167,7 +167,7 @@ func newClusterMembers(s *cli.Flags) *cobra.Command {
 		Short: "List the connected and the revoked members",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := s.Dial(cmd)
+			c, err := s.DialCluster(cmd)
 			if err != nil {
 				return err
 			}

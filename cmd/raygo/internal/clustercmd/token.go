@@ -98,7 +98,7 @@ func (q *tokenRequest) make(cmd *cobra.Command, s *cli.Flags) (ipc.Token, error)
 	if s.KeyFile() != "" {
 		return q.sign(ctx, s)
 	}
-	c, err := s.Dial(cmd)
+	c, err := s.DialCluster(cmd)
 	if err != nil {
 		return ipc.Token{}, fmt.Errorf("%w; with --cluster-key FILE a token is made without a peer", err)
 	}

@@ -2,6 +2,7 @@ package debugcmd
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,16 +35,15 @@ your programs are asked too.`,
 		Example: "  raygo debug\n  raygo debug --list\n  raygo debug 4f1b…",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id := strings.Join(args, "")
-			if strings.Trim(id, "0123456789abcdef") != "" {
-				return cli.Usagef(
-					"unknown %q: raygo debug takes the ID of a task or job, or one of profile, replay", id)
+			peers, dialErr := dialAll(cmd, s)
+			defer peers.close()
+			id, err := peers.actorOrPrefix(cmd.Context(), strings.Join(args, ""))
+			if err == nil && strings.Trim(id, "0123456789abcdef") != "" {
+				return cli.Usagef("unknown %q: raygo debug takes a task or a job, or one of profile, replay", id)
 			}
-			peers, err := dialAll(cmd, s)
-			if err != nil {
+			if err := cmp.Or(dialErr, err); err != nil {
 				return err
 			}
-			defer peers.close()
 			rows, _, err := peers.stacks(cmd.Context(), ipc.QueryBreakpoints, id)
 			switch {
 			case err != nil:

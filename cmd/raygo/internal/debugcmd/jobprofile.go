@@ -32,25 +32,26 @@ type profileSummary struct {
 func JobProfile(s *cli.Flags) *cobra.Command {
 	out, seconds := "", 10
 	cmd := &cobra.Command{
-		Use:   "profile JOB|TASK|ACTOR",
+		Use:   "profile [JOB|TASK|ACTOR]",
 		Short: "Take a CPU profile of a running job's own code",
 		Long: `Sample the workers of a running job, up to eight on each machine, and print the
 functions that used the most CPU. For a task or an actor, sample only its process.
+The default is your latest job.
 
 Go programs need no preparation. Python programs need py-spy in their environment.
 With --output the whole profile is written too, for 'go tool pprof' or speedscope.`,
 		Example: "  raygo profile 4f1b…\n  raygo profile 4f1b… -o cpu.pprof && go tool pprof -http : cpu.pprof",
-		Args:    cobra.ExactArgs(1),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if seconds < 1 || seconds > ipc.MaxProfileSeconds {
 				return cli.Usagef("--seconds %d: want 1 to %d", seconds, ipc.MaxProfileSeconds)
 			}
-			c, err := s.Dial(cmd)
+			c, text, err := s.DialJob(cmd, args)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			id, err := ids.ResolveOrActor(cmd.Context(), c, args[0], ids.Jobs, ids.Tasks)
+			id, err := ids.ResolveOrActor(cmd.Context(), c, text, ids.Jobs, ids.Tasks)
 			if err != nil {
 				return err
 			}

@@ -20,11 +20,11 @@ func Replay(s *cli.Flags) *cobra.Command {
 the same arguments, and print its result or failure. Nothing changes at the peer.
 The process gets the driver's command line and this shell's environment, so you can
 set GODEBUG, for example. It also gets standard input, so breakpoint() opens pdb here.
-The task cannot submit other tasks.`,
+The task cannot submit other tasks. The peer that ran it must still be running.`,
 		Example: "  raygo list tasks --filter state=FAILED\n  raygo replay 4f1b…",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, err := s.DialHistory(cmd, args)
 			if err != nil {
 				return err
 			}
@@ -32,6 +32,10 @@ The task cannot submit other tasks.`,
 			id, err := ids.Resolve(cmd.Context(), c, args[0], ids.Tasks)
 			if err != nil {
 				return err
+			}
+			if c.Past {
+				return fmt.Errorf("the arguments of task %s ended with its private peer: "+
+					"start raygo-peer, which keeps them, and run the program again", id)
 			}
 			spec := ipc.ReplaySpec{}
 			err = c.Each(cmd.Context(), ipc.Query{Op: ipc.QueryReplay, ID: id}, func(body []byte) error {

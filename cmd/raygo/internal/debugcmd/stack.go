@@ -113,7 +113,7 @@ func (all clients) hosts(ctx context.Context) hostnames.Map {
 // It fails only if no peer is reached.
 func dialAll(cmd *cobra.Command, s *cli.Flags) (clients, error) {
 	var all clients
-	c, err := s.Dial(cmd)
+	c, err := s.DialCluster(cmd)
 	if err == nil {
 		all = append(all, c)
 	}
@@ -136,11 +136,14 @@ func (all clients) close() {
 	}
 }
 
-// actorOrPrefix returns the ID of the actor that has text as its name, or else text.
+// actorOrPrefix returns the ID of the actor or the job that has text as its name, or else text.
 func (all clients) actorOrPrefix(ctx context.Context, text string) (string, error) {
 	for _, c := range all {
 		if id, err := ids.ActorNamed(ctx, c, text); id != "" || err != nil {
 			return id, err
+		}
+		if id := ids.JobNamed(ctx, c, text); id != "" {
+			return id, nil
 		}
 	}
 	return text, nil

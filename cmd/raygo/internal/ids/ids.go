@@ -1,6 +1,6 @@
 // Package ids turns what a user types into the whole ID of a task, job, actor or other thing. Any
-// unique beginning of an ID is enough, and an actor may be given by its name. So may a job by its
-// submission ID.
+// unique beginning of an ID is enough, and an actor may be given by its name. So may a job, by its
+// name or its submission ID.
 package ids
 
 import (
@@ -29,7 +29,7 @@ func (k Kind) IsWhole(text string) bool { return k.whole > 0 && len(text) == k.w
 
 // Among returns the kind with only these IDs, which needs no cluster.
 func (k Kind) Among(known []string) Kind {
-	k.list = func(context.Context, *ask.Client) (ids, missing []string, err error) {
+	k.list = func(context.Context, *ask.Client, []string) (ids, missing []string, err error) {
 		return slices.Compact(slices.Sorted(slices.Values(known))), nil, nil
 	}
 	return k
@@ -37,7 +37,7 @@ func (k Kind) Among(known []string) Kind {
 
 // A lister asks the cluster for the IDs of one kind, and returns them sorted. missing names the
 // peers that did not answer.
-type lister func(ctx context.Context, c *ask.Client) (ids, missing []string, err error)
+type lister func(ctx context.Context, c *ask.Client, filters []string) (ids, missing []string, err error)
 
 // prefixRows limits how many rows are searched for an ID prefix.
 const prefixRows = 10_000
@@ -59,8 +59,8 @@ var (
 
 // idsOf returns a lister that sends the query op, and takes the ID from each row with id.
 func idsOf[R any](op string, id func(R) string) lister {
-	return func(ctx context.Context, c *ask.Client) ([]string, []string, error) {
-		rows, err := ask.List[R](ctx, c, ipc.Query{Op: op, Limit: prefixRows})
+	return func(ctx context.Context, c *ask.Client, filters []string) ([]string, []string, error) {
+		rows, err := ask.List[R](ctx, c, ipc.Query{Op: op, Filters: filters, Limit: prefixRows})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -87,10 +87,17 @@ func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (stri
 		if job := Submitted(ctx, c, id); job != "" {
 			return job, nil
 		}
+		if job := JobNamed(ctx, c, id); job != "" {
+			return job, nil
+		}
 	}
 	var names, absent []string
 	for _, k := range kinds {
-		ids, missing, err := k.list(ctx, c)
+		var filters []string
+		if k.Key == Tasks.Key && HasJob(id) { // a job's history on disk is read only if the job is named
+			filters = []string{"job_id=" + strings.ToLower(id[:Jobs.whole])}
+		}
+		ids, missing, err := k.list(ctx, c, filters)
 		if err != nil {
 			return "", err
 		}
@@ -113,10 +120,18 @@ func Resolve(ctx context.Context, c *ask.Client, id string, kinds ...Kind) (stri
 	return "", fmt.Errorf("no %s whose ID begins with %q is known here", strings.Join(names, " or "), id)
 }
 
-// OfJob returns a filter for the job in args, or nil if args is empty.
+// OfJob returns a filter for the job in args, or nil if args is empty. The history of private peers is read one job at
+// a time, so there the default is the latest.
 func OfJob(ctx context.Context, c *ask.Client, args []string) ([]string, error) {
-	if len(args) == 0 {
+	if len(args) == 0 && !c.Past {
 		return nil, nil
+	}
+	if len(args) == 0 {
+		job, err := JobMeant(ctx, c, "")
+		if job == nil {
+			return nil, err
+		}
+		args = []string{job.JobID}
 	}
 	id, err := Resolve(ctx, c, args[0], Jobs)
 	return []string{"job_id=" + id}, err

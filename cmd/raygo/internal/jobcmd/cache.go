@@ -57,7 +57,7 @@ run again, change the version.`,
 // cacheReport lists or removes results in the cluster, if there is one, and on this machine.
 func cacheReport(cmd *cobra.Command, s *cli.Flags, functions []string, remove bool) (ipc.CacheReport, error) {
 	var report ipc.CacheReport
-	switch c, err := s.Dial(cmd); {
+	switch c, err := s.DialCluster(cmd); {
 	case err == nil:
 		defer c.Close()
 		q := ipc.Query{Op: ipc.QueryCache, Filters: functions}

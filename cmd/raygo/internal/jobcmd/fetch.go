@@ -43,18 +43,25 @@ type fetched struct {
 func Fetch(s *cli.Flags) *cobra.Command {
 	f := &fetching{finder: finder{flags: s}}
 	cmd := &cobra.Command{
-		Use:   "fetch JOB [PATH]...",
+		Use:   "fetch [JOB [PATH]...]",
 		Short: "Copy the files that a job has written to this machine",
 		Long: `Copy the files that a job's program and tasks have written or changed in their folders,
 from all its peers, also while it runs. A PATH is a file, a directory or a pattern,
-relative to those folders; the default is all.
+relative to those folders; the default is all. The default JOB is your latest.
 
 If peers wrote different files under one name, the newest keeps the name, and the others
 are saved as NAME.from-PEER. A local file that differs is replaced only with --overwrite.
 If files are unreachable or may be cut short, the exit code is 1 after copying.`,
 		Example: "  raygo fetch 4f1b…\n  raygo fetch 4f1b… -o results model.pt 'plots/*.png'",
-		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				c, job, err := s.DialJob(cmd, nil)
+				if err != nil {
+					return err
+				}
+				_ = c.Close()
+				args = []string{job}
+			}
 			return f.with(cmd, args[:1], func(kept *results.Kept) error {
 				return f.fetch(cmd, kept, args[0], args[1:])
 			})

@@ -51,8 +51,11 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 			return cli.Usagef("the ID of the job is empty: give an ID, or its beginning")
 		}
 	}
+	c, err := f.connect(cmd, job)
+	if err == nil && job != "" && !ids.HasJob(job) {
+		job = cmp.Or(ids.Submitted(cmd.Context(), c, job), ids.JobNamed(cmd.Context(), c, job), job)
+	}
 	shelved := f.shelved(job, cmd.ErrOrStderr())
-	c, err := f.flags.Connect(cmd.Context())
 	unnamed := f.flags.Address == "" && errors.Is(err, ask.ErrNoPeer)
 	switch {
 	case err == nil:
@@ -78,6 +81,14 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 	}
 	kept.Add(shelved)
 	return use(kept)
+}
+
+// connect connects to the peer that has a job, or to the cluster if job is "".
+func (f *finder) connect(cmd *cobra.Command, job string) (*ask.Client, error) {
+	if job == "" {
+		return f.flags.Connect(cmd.Context())
+	}
+	return f.flags.DialHistory(cmd, []string{job})
 }
 
 // awaitClose waits until the folders of a job are closed, if the job has ended. Peers may still be cleaning up when

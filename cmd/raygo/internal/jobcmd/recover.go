@@ -44,7 +44,7 @@ keep their names, but an actor whose name is also in the chosen registry is kill
 			if cmd.Flags().Changed("keep") {
 				return keepDirectory(cmd, s, args, keep)
 			}
-			c, err := s.Dial(cmd)
+			c, err := s.DialCluster(cmd)
 			if err != nil {
 				return err
 			}
@@ -80,7 +80,7 @@ func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) e
 	if len(args) == 0 || args[0] != ipc.RecoverNames {
 		return errors.New("--keep chooses a name registry: run 'raygo recover names --keep ID'")
 	}
-	c, err := s.Dial(cmd)
+	c, err := s.DialCluster(cmd)
 	if err != nil {
 		return err
 	}

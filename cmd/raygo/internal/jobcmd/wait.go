@@ -56,32 +56,41 @@ const (
 func Wait(s *cli.Flags) *cobra.Command {
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use:   "wait JOB",
+		Use:   "wait [JOB]",
 		Short: "Wait for a job to end, and exit with its program's exit code",
-		Long: `Wait until a job has ended, and say how. Ctrl-C ends the wait, not the job.
+		Long: `Wait until a job has ended, and say how. The default is your latest job. Ctrl-C ends
+the wait, not the job.
 
 The exit code is that of the program that 'raygo submit' ran. If there is none, it
 is 0 for a job that finished, 1 for one that failed, and 130 for one that was
 stopped. It is 124 if --timeout passes first.`,
 		Example: "  raygo wait 4f1b… && echo done\n  raygo wait 4f1b… --timeout 10m --format json",
-		Args:    cobra.ExactArgs(1),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout < 0 {
 				return cli.Usagef("--timeout %s: want a positive duration, or 0 for none", timeout)
 			}
-			w := &jobWatch{dial: func() (*ask.Client, error) { return s.Dial(cmd) }, notes: cmd.ErrOrStderr()}
+			c, text, err := s.DialJob(cmd, args)
+			if err != nil {
+				return err
+			}
+			w := &jobWatch{client: c, notes: cmd.ErrOrStderr()}
+			w.dial = func(string) (*ask.Client, error) { return s.DialCluster(cmd) }
+			if c.Private {
+				w.dial = func(id string) (*ask.Client, error) { return dialPrivateJob(cmd, s, id) }
+			}
 			defer w.hangUp()
 			ctx, cancel := cmd.Context(), func() {}
 			if timeout > 0 {
 				ctx, cancel = context.WithTimeout(ctx, timeout)
 			}
 			defer cancel()
-			row, err := w.await(ctx, args[0])
+			row, err := w.await(ctx, text)
 			switch {
 			case err != nil && cmd.Context().Err() != nil:
 				return cli.ExitError(exitStopped)
 			case err != nil && ctx.Err() != nil:
-				fmt.Fprintf(w.notes, "raygo: job %s has not ended within %s\n", args[0], timeout)
+				fmt.Fprintf(w.notes, "raygo: job %s has not ended within %s\n", text, timeout)
 				return cli.ExitError(exitTimedOut)
 			case err != nil:
 				return err
@@ -102,6 +111,20 @@ stopped. It is 124 if --timeout passes first.`,
 	return cmd
 }
 
+// dialPrivateJob connects to the private peer of a job, or to the history that it has left. For a moment at the
+// peer's end there is neither.
+func dialPrivateJob(cmd *cobra.Command, s *cli.Flags, id string) (*ask.Client, error) {
+	c, err := s.DialHistory(cmd, []string{id})
+	if err != nil {
+		return nil, errEndLost
+	}
+	if !c.Private {
+		_ = c.Close()
+		return nil, errEndLost
+	}
+	return c, nil
+}
+
 // exitOf returns the cli.ExitError with which raygo wait ends for an ended job, or nil if the job
 // finished.
 func exitOf(row *ipc.JobRow) error {
@@ -118,7 +141,7 @@ func exitOf(row *ipc.JobRow) error {
 
 // jobWatch asks for a job until it has ended. It connects again when it loses its peer.
 type jobWatch struct {
-	dial   func() (*ask.Client, error)
+	dial   func(job string) (*ask.Client, error)
 	client *ask.Client // nil while it is not connected
 	// notes gets the messages for the user, and lastNote is the latest of them.
 	notes    io.Writer
@@ -136,9 +159,6 @@ var (
 
 // await polls until the job whose ID begins with prefix has ended, and returns its final row.
 func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, err error) {
-	if w.client, err = w.dial(); err != nil {
-		return nil, err
-	}
 	id, err := ids.Resolve(ctx, w.client, prefix, ids.Jobs)
 	if err != nil {
 		return nil, err
@@ -204,7 +224,7 @@ func hasEnded(row *ipc.JobRow) bool {
 // job's state, it tries the record that is kept with the job's files.
 func (w *jobWatch) look(ctx context.Context, id string) (row *ipc.JobRow, err error) {
 	if w.client == nil {
-		if w.client, err = w.dial(); err != nil {
+		if w.client, err = w.dial(id); err != nil {
 			return nil, err
 		}
 	}

@@ -50,16 +50,16 @@ goes away, the dashboard waits for it.
 // serveDashboard serves the page until it is interrupted.
 func serveDashboard(cmd *cobra.Command, s *cli.Flags, args []string, port int, browse bool) (err error) {
 	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
-	h, err := cli.FindPeer(ctx, &s.Place)
+	c, err := s.DialHistory(cmd, args)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, h.Stop()) }()
-	view, err := firstView(ctx, h.Address, args)
+	defer func() { err = errors.Join(err, c.Close()) }()
+	view, err := firstView(ctx, c, args)
 	if err != nil {
 		return err
 	}
-	p, err := page.Serve(ctx, h.Address, port)
+	p, err := page.Serve(ctx, "unix://"+c.Socket, port)
 	if err != nil {
 		return err
 	}
@@ -74,15 +74,10 @@ func serveDashboard(cmd *cobra.Command, s *cli.Flags, args []string, port int, b
 }
 
 // firstView returns the view that the page opens on: the job in args, if any.
-func firstView(ctx context.Context, address string, args []string) (string, error) {
+func firstView(ctx context.Context, c *ask.Client, args []string) (string, error) {
 	if len(args) == 0 {
 		return "", nil
 	}
-	c, err := ask.Dial(ctx, address)
-	if err != nil {
-		return "", err
-	}
-	defer c.Close()
 	id, err := ids.Resolve(ctx, c, args[0], ids.Jobs)
 	return "#/overview?job=" + id, err
 }

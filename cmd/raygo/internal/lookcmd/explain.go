@@ -19,9 +19,13 @@ import (
 // Explain returns the command raygo explain.
 func Explain(s *cli.Flags) *cobra.Command {
 	return &cobra.Command{
-		Use:   "explain JOB|TASK|ACTOR|GROUP",
-		Short: "Say where a job's time went, or why a task, an actor or a placement group waits",
-		Long: `For a job that runs or has ended, say where its time went: in the queue, starting
+		Use:   "explain [JOB|TASK|ACTOR|GROUP]",
+		Short: "Say why a job failed or where its time went, or why a task, an actor or a group waits",
+		Long: `For a job, by default your latest, print its first failure: the function, the task, the
+host, the traceback, and how many tasks failed because of it. Attempts that were
+retried, and tasks that were cancelled, do not count.
+
+Unless that job has failed, also say where its time went: in the queue, starting
 workers, fetching inputs, on spilled data, running, or with CPUs idle. Name the
 largest cause, the function or host behind it, and what to try.
 
@@ -31,30 +35,34 @@ expected to need.
 
 For an actor, by ID or by name, also say why it waits, restarts or has died.
 For a placement group, show where its bundles are, or why it waits for them.`,
-		Example: "  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
-		Args:    cobra.ExactArgs(1),
+		Example: "  raygo explain\n  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, text, err := s.DialJob(cmd, args)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			job, err := findJob(cmd.Context(), c, args[0])
+			job, err := findJob(cmd.Context(), c, text)
 			if err != nil {
 				return err
 			}
 			hosts := c.Hosts(cmd.Context())
 			if job != nil {
-				return s.Printer(cmd).Value(job, withHosts(hosts, func(w io.Writer) { printJobExplanation(w, job) }))
+				x := jobExplanation{JobRow: *job}
+				if x.FirstFailure, err = findFirstFailure(cmd.Context(), c, job); err != nil {
+					fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the job's failures may be missing:", err)
+				}
+				return s.Printer(cmd).Value(x, withHosts(hosts, x.print))
 			}
-			e, err := explainTask(cmd.Context(), c, args[0])
+			e, err := explainTask(cmd.Context(), c, text)
 			if err == nil {
 				return s.Printer(cmd).Value(e, withHosts(hosts, func(w io.Writer) { printExplanation(w, &e, hosts) }))
 			}
-			if actor := explainActor(cmd.Context(), c, args[0]); actor != nil {
+			if actor := explainActor(cmd.Context(), c, text); actor != nil {
 				return s.Printer(cmd).Value(actor, withHosts(hosts, actor.print))
 			}
-			if group := explainGroup(cmd.Context(), c, args[0]); group != nil {
+			if group := explainGroup(cmd.Context(), c, text); group != nil {
 				return s.Printer(cmd).Value(group, withHosts(hosts, group.print))
 			}
 			return err

@@ -41,8 +41,15 @@ func findJob(ctx context.Context, c *ask.Client, text string) (*ipc.JobRow, erro
 	return &jobs.Rows[0], nil
 }
 
-// printJobExplanation prints why a job waits, where its time went, and what to try.
-func printJobExplanation(w io.Writer, job *ipc.JobRow) {
+// jobExplanation is what raygo explain says about a job.
+type jobExplanation struct {
+	ipc.JobRow
+	FirstFailure *firstFailure `json:"first_failure,omitempty"`
+}
+
+// print prints why a job has failed or waits, where its time went, and what to try.
+func (x *jobExplanation) print(w io.Writer) {
+	job := &x.JobRow
 	say := func(format string, args ...any) {
 		fmt.Fprintln(w, strings.Map(show.Printable, fmt.Sprintf(format, args...)))
 	}
@@ -53,6 +60,13 @@ func printJobExplanation(w io.Writer, job *ipc.JobRow) {
 		say("Reason: %s", reason)
 	}
 	fmt.Fprintln(w)
+	if x.FirstFailure != nil {
+		x.FirstFailure.print(w, job.Stopped)
+		if job.State == ipc.JobFailed {
+			return
+		}
+		fmt.Fprintln(w)
+	}
 	defer printCallPaths(w, job.Calls)
 	b := job.Breakdown
 	if b == nil || b.Seconds <= 0 {

@@ -42,12 +42,16 @@ func fields[R any](columns []show.Column[R]) func(io.Writer, R) {
 // getOne returns the subcommand "raygo get WHAT ID". It completes the ID among those of one kind, sends the query op,
 // and prints each row of the answer with print.
 func getOne[R any](s *cli.Flags, what, op string, print func(io.Writer, R), among ids.Kind) *cobra.Command {
+	use, short, check := what+" ID", "Show one "+among.What, cobra.ExactArgs(1)
+	if op == ipc.QueryJobs {
+		use, short, check = what+" [JOB]", short+", by default your latest", cobra.MaximumNArgs(1)
+	}
 	return &cobra.Command{
-		Use:   what + " ID",
-		Short: "Show one " + among.What,
-		Args:  cobra.ExactArgs(1),
+		Use:   use,
+		Short: short,
+		Args:  check,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, text, err := s.DialJob(cmd, args)
 			if err != nil {
 				return err
 			}
@@ -56,7 +60,7 @@ func getOne[R any](s *cli.Flags, what, op string, print func(io.Writer, R), amon
 			if op == ipc.QueryActors {
 				find = ids.ResolveOrActor
 			}
-			id, err := find(cmd.Context(), c, args[0], among)
+			id, err := find(cmd.Context(), c, text, among)
 			if err != nil {
 				return err
 			}
@@ -69,7 +73,7 @@ func getOne[R any](s *cli.Flags, what, op string, print func(io.Writer, R), amon
 				return err
 			}
 			if len(rows.Rows) == 0 {
-				return fmt.Errorf("no %s %s is known here; %s", among.What, args[0], show.Answered(rows.Peers))
+				return fmt.Errorf("no %s %s is known here; %s", among.What, text, show.Answered(rows.Peers))
 			}
 			return s.Printer(cmd).Value(rows, withHosts(c.Hosts(cmd.Context()), func(w io.Writer) {
 				for i, r := range rows.Rows {

@@ -66,13 +66,13 @@ func listOf[R any](s *cli.Flags, f *listFlags, what, op string, columns []show.C
 			if err := checkFilters[R](f.filters); err != nil {
 				return err
 			}
-			c, err := s.Dial(cmd)
+			c, filters, err := dialList(cmd, s, op, f.filters)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
 			rows, err := ask.List[R](cmd.Context(), c,
-				ipc.Query{Op: op, Filters: f.filters, Limit: f.limit, Detail: f.detail, Page: f.page})
+				ipc.Query{Op: op, Filters: filters, Limit: f.limit, Detail: f.detail, Page: f.page})
 			if err != nil {
 				return err
 			}

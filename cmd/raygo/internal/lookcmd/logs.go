@@ -15,6 +15,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/hostnames"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,27 +23,28 @@ import (
 func Logs(s *cli.Flags) *cobra.Command {
 	follow, raw := false, false
 	cmd := &cobra.Command{
-		Use:   "logs TASK|ACTOR|JOB",
+		Use:   "logs [TASK|ACTOR|JOB]",
 		Short: "Print what a task, an actor or a job wrote to stdout and stderr",
-		Long: `Print what a task, an actor or a job wrote to stdout and stderr. ACTOR is an ID or a
-name. Its output is that of its constructor and all its calls, across restarts.
+		Long: `Print what a task, an actor or a job wrote to stdout and stderr, by default your latest
+job. The output of an actor is that of its constructor and all calls, across restarts.
 
 The lines of an actor or a job are ordered by time, to a tenth of a second. Each names
 the function, process and peer that wrote it. Lines from before a peer's last restart
 come first, without the function. -f prints new lines as they are written.`,
 		Example: "  raygo logs 4f1b… -f\n  raygo logs 4f1b… --raw | grep total",
-		Args:    cobra.ExactArgs(1),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, text, err := s.DialJob(cmd, args)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			id, err := ids.ResolveOrActor(cmd.Context(), c, args[0], ids.Jobs, ids.Tasks)
+			id, err := ids.ResolveOrActor(cmd.Context(), c, text, ids.Jobs, ids.Tasks)
 			if err != nil {
 				return err
 			}
-			l := &logLines{out: cmd.OutOrStdout(), raw: raw, atOnce: follow}
+			l := &logLines{out: cmd.OutOrStdout(), atOnce: follow, hosts: c.Hosts(cmd.Context())}
+			l.raw = raw || c.Past // that history does not say who wrote a line
 			p := s.Printer(cmd)
 			var missing []string
 			heard := map[string]bool{} // the peers that have sent lines
@@ -115,6 +117,7 @@ type logLines struct {
 	// raw leaves out the prefix that says who wrote a line. atOnce prints each chunk as it arrives, so that lines are
 	// sorted only within a chunk.
 	raw, atOnce bool
+	hosts       hostnames.Map
 	size        int        // the bytes of the buffered lines
 	spells      []logSpell // the lines that are not printed yet
 	// open is the source of the last printed line, if that has no end yet.
@@ -155,7 +158,7 @@ func (l *logLines) print() error {
 	for _, s := range l.spells {
 		prefix := ""
 		if s.by.Peer != "" && !l.raw {
-			prefix = writtenBy(&s.by)
+			prefix = writtenBy(&s.by, l.hosts[s.by.Peer])
 		}
 		for i, line := range s.lines {
 			if l.open == nil {
@@ -186,8 +189,8 @@ func (l *logLines) finish() error {
 	return err
 }
 
-// writtenBy returns a line's prefix, as on the driver's stderr.
-func writtenBy(by *ipc.LogSource) string {
+// writtenBy returns a line's prefix, as on the driver's stderr. host may be empty.
+func writtenBy(by *ipc.LogSource, host string) string {
 	words := []string{}
 	if by.Function != "" {
 		words = append(words, by.Function[strings.LastIndexByte(by.Function, '.')+1:])
@@ -195,7 +198,11 @@ func writtenBy(by *ipc.LogSource) string {
 	if by.PID != 0 {
 		words = append(words, fmt.Sprintf("pid=%d", by.PID))
 	}
-	return "(" + strings.Join(append(words, "peer="+by.Peer[max(0, len(by.Peer)-8):]), " ") + ") "
+	words = append(words, "peer="+by.Peer[max(0, len(by.Peer)-8):])
+	if host != "" {
+		words = append(words, "host="+strings.Map(show.Printable, host))
+	}
+	return "(" + strings.Join(words, " ") + ") "
 }
 
 // keptOutput returns the stored output of a submitted job's program, for when the peer that ran it has sent no lines.

@@ -2,7 +2,6 @@ package lookcmd
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/dashboard"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Report returns the command raygo report.
@@ -24,7 +22,7 @@ func Report(s *cli.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report [JOB] -o FILE",
 		Short: "Write a job's dashboard to one HTML file",
-		Long: `Write the dashboard of a job, by default the newest, to one HTML file. It opens in a
+		Long: `Write the dashboard of a job, by default your latest, to one HTML file. It opens in a
 browser without a peer or a network. It contains error messages and output, but
 no values.
 
@@ -43,25 +41,20 @@ left out.`,
 	return cmd
 }
 
-// writeReport writes the dashboard of the job in args, or of the newest job, to path as one HTML file. The path "-"
+// writeReport writes the dashboard of the job in args, or of the latest job, to path as one HTML file. The path "-"
 // means standard output.
 func writeReport(cmd *cobra.Command, s *cli.Flags, args []string, path string) (err error) {
 	ctx, notes := cmd.Context(), cmd.ErrOrStderr()
-	h, err := cli.FindPeer(ctx, &s.Place)
+	c, text, err := s.DialJob(cmd, args)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, h.Stop()) }()
-	c, err := ask.Dial(ctx, h.Address)
+	defer func() { err = errors.Join(err, c.Close()) }()
+	job, err := ids.Resolve(ctx, c, text, ids.Jobs)
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	job, err := jobOrNewest(ctx, c, args)
-	if err != nil {
-		return err
-	}
-	pool := ask.NewPool(h.Address)
+	pool := ask.NewPool("unix://" + c.Socket)
 	defer pool.Close()
 	var b bytes.Buffer
 	left, err := dashboard.WriteReport(ctx, &b, pool, job, dashboard.Options{Version: node.Version, Peer: c.Peer})
@@ -80,19 +73,4 @@ func writeReport(cmd *cobra.Command, s *cli.Flags, args []string, path string) (
 		fmt.Fprintln(notes, "  "+text)
 	}
 	return nil
-}
-
-// jobOrNewest is the job that is named, or the one that began last.
-func jobOrNewest(ctx context.Context, c *ask.Client, args []string) (string, error) {
-	if len(args) > 0 {
-		return ids.Resolve(ctx, c, args[0], ids.Jobs)
-	}
-	jobs, err := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Limit: 1})
-	if err == nil && len(jobs.Rows) == 0 {
-		err = errors.New("there are no jobs")
-	}
-	if err != nil {
-		return "", err
-	}
-	return jobs.Rows[0].JobID, nil
 }

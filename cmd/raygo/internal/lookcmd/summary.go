@@ -53,7 +53,7 @@ func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Wr
 		Short: "Count " + what + " by " + by + " and state, all or those of one job",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, err := s.DialHistory(cmd, args)
 			if err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -17,18 +18,18 @@ import (
 
 // Timeline returns the command raygo timeline.
 func Timeline(s *cli.Flags) *cobra.Command {
-	path := ""
+	path, ofAll := "", false
 	cmd := &cobra.Command{
 		Use:   "timeline [JOB]",
 		Short: "Write a Chrome trace of when and where tasks ran",
-		Long: `Write a Chrome trace of when and where tasks ran. With a JOB, include only its tasks.
-The output is always JSON, whatever --format says.
+		Long: `Write a Chrome trace of when and where tasks ran. It has the tasks of one job, by
+default your latest. The output is always JSON, whatever --format says.
 Open it in chrome://tracing or https://ui.perfetto.dev. Peers that do not answer
 are named on stderr, and under the trace's key "peers".`,
 		Example: "  raygo timeline -o trace.json",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := s.Dial(cmd)
+			c, args, err := dialTimeline(cmd, s, args, ofAll)
 			if err != nil {
 				return err
 			}
@@ -62,7 +63,22 @@ are named on stderr, and under the trace's key "peers".`,
 		},
 	}
 	cmd.Flags().StringVarP(&path, "output", "o", "", "`FILE` to write to (default standard output)")
+	cmd.Flags().BoolVar(&ofAll, "all", false, "include the tasks of all jobs")
 	return cmd
+}
+
+// dialTimeline connects to the peer that has the job to draw, and returns that job as the command's arguments. With
+// ofAll it returns none.
+func dialTimeline(cmd *cobra.Command, s *cli.Flags, args []string, ofAll bool) (*ask.Client, []string, error) {
+	if !ofAll {
+		c, job, err := s.DialJob(cmd, args)
+		return c, []string{job}, err
+	}
+	if len(args) > 0 {
+		return nil, nil, cli.Usagef("--all and a JOB: give one of them")
+	}
+	c, err := s.Dial(cmd)
+	return c, nil, err
 }
 
 // tellGaps says what a timeline lacks.

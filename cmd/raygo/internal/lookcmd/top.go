@@ -52,7 +52,7 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 			if !cmd.Flags().Changed("frames") && (o.Value != nil || !isFile || !term.IsTerminal(int(f.Fd()))) {
 				o.Frames = 1
 			}
-			w := watch{s: s, cmd: cmd}
+			w := watch{s: s, cmd: cmd, args: args}
 			if err := w.find(cmd.Context()); err != nil {
 				return err
 			}
@@ -74,6 +74,7 @@ its tasks. Without a terminal, or with --format json or yaml, print one frame;
 type watch struct {
 	s     *cli.Flags
 	cmd   *cobra.Command
+	args  []string    // the job, if one is named
 	c     *ask.Client // nil while there is no connection
 	tasks []string    // the filters that select the tasks to count; nil for all
 }
@@ -81,7 +82,11 @@ type watch struct {
 // find closes the connection, if there is one, and dials the peer anew.
 func (w *watch) find(context.Context) (err error) {
 	w.close()
-	w.c, err = w.s.Dial(w.cmd)
+	if len(w.args) > 0 {
+		w.c, err = w.s.DialHistory(w.cmd, w.args)
+	} else {
+		w.c, err = w.s.Dial(w.cmd)
+	}
 	return err
 }
 

@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/node"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+// Unless the user names a peer, a job may be in three places: in the cluster, at the private peer of a program that
+// runs, or in the history that private peers have left. Commands look in that order.
+
+// Dial is DialCluster. Without a cluster, it connects to the private peer of the program that has started last.
+func (f *Flags) Dial(cmd *cobra.Command) (*ask.Client, error) {
+	c, err := f.DialCluster(cmd)
+	if !f.hasNoCluster(cmd.Context(), err) {
+		return c, err
+	}
+	for _, socket := range node.PrivateSockets() {
+		if c, err := dialPrivate(cmd.Context(), socket); err == nil {
+			return c, nil
+		}
+	}
+	return nil, err
+}
+
+// hasNoCluster reports whether DialCluster has failed only because nothing is set up. A cluster that this machine has
+// joined and cannot reach is an error, since the user's latest job may be there.
+func (f *Flags) hasNoCluster(ctx context.Context, dialErr error) bool {
+	if !errors.Is(dialErr, ask.ErrNoPeer) || f.isNamed() {
+		return false
+	}
+	addrs, err := f.elsewhere(ctx)
+	return err == nil && len(addrs) == 0
+}
+
+func dialPrivate(ctx context.Context, socket string) (*ask.Client, error) {
+	c, err := ask.Dial(ctx, socket)
+	if err == nil {
+		c.Private = true
+	}
+	return c, err
+}
+
+// DialHistory connects to the peer that has what args[0] names: a job, or something in it. Without args it is Dial,
+// with the history of private peers as the last resort.
+func (f *Flags) DialHistory(cmd *cobra.Command, args []string) (*ask.Client, error) {
+	if len(args) > 0 {
+		c, _, err := f.dialJob(cmd, args[0])
+		return c, err
+	}
+	c, err := f.Dial(cmd)
+	if !f.hasNoCluster(cmd.Context(), err) || !node.HasPast() {
+		return c, err
+	}
+	fmt.Fprintln(cmd.ErrOrStderr(), "raygo: no peer is running, so this is the history of your private peers")
+	return dialPast(cmd.Context())
+}
+
+// DialJob is DialHistory for a command that defaults to the user's latest job. It also returns args[0], or the ID of
+// that job.
+func (f *Flags) DialJob(cmd *cobra.Command, args []string) (c *ask.Client, text string, err error) {
+	if len(args) > 0 {
+		c, err = f.DialHistory(cmd, args)
+		return c, args[0], err
+	}
+	c, job, err := f.dialJob(cmd, "")
+	if err != nil {
+		return nil, "", err
+	}
+	if job == nil {
+		if job, err = ids.JobMeant(cmd.Context(), c, ""); job == nil {
+			return nil, "", errors.Join(cmp.Or(err, ids.ErrNoJobs), c.Close())
+		}
+	}
+	where := ""
+	if c.Private { // a cluster that is down may have had a later one
+		where = " on a private peer"
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "raygo: your latest job%s is %s (%s)\n", where, job.JobID,
+		strings.Map(show.Printable, cmp.Or(job.Name, job.Program)))
+	return c, job.JobID, nil
+}
+
+// dialJob connects to the peer with the latest job that text may stand for, as in ids.JobMeant. If there is no such job
+// or no choice, it returns the first peer, and no job.
+func (f *Flags) dialJob(cmd *cobra.Command, text string) (chosen *ask.Client, job *ipc.JobRow, err error) {
+	ctx := cmd.Context()
+	cluster, err := f.DialCluster(cmd)
+	if f.isNamed() || err != nil && text == "" && !f.hasNoCluster(ctx, err) {
+		return cluster, nil, err
+	}
+	all := privatePeers(ctx)
+	if len(all) == 0 {
+		return cluster, nil, err
+	}
+	if err == nil {
+		all = append([]*ask.Client{cluster}, all...)
+	}
+	for _, c := range all {
+		found, askErr := ids.JobMeant(ctx, c, text)
+		if askErr != nil && c == cluster { // an older job of a private peer must not pass for the latest
+			chosen, job = nil, nil
+			break
+		}
+		if found != nil && (job == nil || found.Started.After(job.Started)) {
+			chosen, job = c, found
+		}
+	}
+	// Otherwise the text may still be an actor's name, unless it is a job of a cluster that does not answer.
+	if chosen == nil && (err == nil || !ids.HasJob(text) && f.hasNoCluster(ctx, err)) {
+		chosen = all[0]
+	}
+	for _, c := range all {
+		if c != chosen {
+			_ = c.Close()
+		}
+	}
+	if chosen == nil {
+		return nil, nil, err
+	}
+	return chosen, job, nil
+}
+
+// privatePeers connects to the user's private peers that answer, and last to the history of those that have ended.
+func privatePeers(ctx context.Context) (all []*ask.Client) {
+	for _, socket := range node.PrivateSockets() {
+		if c, err := dialPrivate(ctx, socket); err == nil {
+			all = append(all, c)
+		}
+	}
+	if !node.HasPast() {
+		return all
+	}
+	if c, err := dialPast(ctx); err == nil { // it must not keep a command from the cluster; raygo list jobs reports it
+		all = append(all, c)
+	}
+	return all
+}
