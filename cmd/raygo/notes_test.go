@@ -46,13 +46,13 @@ func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
 	}
 }
 
-func TestASummarySaysThatItCountsAttempts(t *testing.T) {
+func TestASummarySaysThatAttemptsWereRetried(t *testing.T) {
 	s := look(t)
 	if _, err := raygo.Get(s.ctx, onceTask.Remote(s.ctx, "at first")); err != nil {
 		t.Fatal(err)
 	}
 	s.until("the note on retries", func() bool {
 		_, _, errOut := try(t, "summary", "tasks")
-		return strings.Contains(errOut, "counts are of attempts, retries among them: 1")
+		return strings.Contains(errOut, "failed and were retried, not counted below: 1")
 	})
 }

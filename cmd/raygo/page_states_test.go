@@ -287,7 +287,7 @@ func TestPagesOfARunningJobHaveEachTaskOnce(t *testing.T) {
 		`[...document.querySelectorAll("th button")].find((b) => b.innerText === "Duration").click(); true`)
 	w.reads("tbody tr:first-child td:nth-child(2)", "lr=0.1 raygo.napFor")
 	var slowest ipc.Rows[ipc.TaskRow]
-	w.c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryTasks, Sort: ipc.SortByDuration, Limit: 1}, &slowest)
+	w.command(&slowest, "list", "tasks", "--sort", "duration", "--limit", "1")
 	if r := slowest.Rows[0]; r.FuncName != "lr=0.1" || r.Function != "raygo.napFor" {
 		t.Errorf("the slowest task is %+v", r)
 	}

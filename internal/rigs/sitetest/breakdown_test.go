@@ -4,6 +4,7 @@ package sitetest
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -19,6 +20,15 @@ func toilFn(ctx context.Context, d time.Duration) (bool, error) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
+	}
+	return true, nil
+}
+
+// toilAtLastFn fails in its first two attempts.
+func toilAtLastFn(ctx context.Context, d time.Duration) (bool, error) {
+	time.Sleep(d)
+	if raygo.Info(ctx).Attempt < 2 {
+		return false, errors.New("not yet")
 	}
 	return true, nil
 }
@@ -40,6 +50,7 @@ var (
 	toil       = raygo.Func1(toilFn)
 	toilInTurn = raygo.Func1(toilInTurnFn)
 	toilAfter  = raygo.Func1(toilAfterFn)
+	toilAtLast = raygo.Func1(toilAtLastFn, raygo.RetryExceptions(true))
 	makeBlock  = raygo.Func1(makeBlockFn)
 	readBlock  = raygo.Func1(readBlockFn)
 )
@@ -105,6 +116,9 @@ func TestABreakdownNamesTheLargestCause(t *testing.T) {
 			for range 5 {
 				got(ctx, s, toilAfter.RemoteArgs(ctx, toil.Remote(ctx, time.Second)))
 			}
+		})
+		check(ipc.CauseIdle, "too few tasks were ready", 0, func(ctx context.Context) {
+			got(ctx, s, toilAtLast.Remote(ctx, 3*time.Second))
 		})
 		check(ipc.CauseIdle, "too few tasks were ready", 0, func(ctx context.Context) {
 			chain := toil.Remote(ctx, time.Second)

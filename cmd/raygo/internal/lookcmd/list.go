@@ -18,7 +18,8 @@ type listFlags struct {
 	filters []string
 	limit   int
 	detail  bool
-	page    string // where to continue an earlier list; only 'list tasks' has this flag
+	// Only 'list tasks' has these flags.
+	page, sort string
 }
 
 // List returns the command raygo list.
@@ -28,6 +29,7 @@ func List(s *cli.Flags) *cobra.Command {
 		Use:   "list tasks|actors|placement-groups|objects|nodes|workers|jobs",
 		Short: "List tasks, actors, placement groups, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
+  raygo list tasks --sort duration --limit 10
   raygo list objects --detail --limit 1000
   raygo list workers --filter state=DEAD --detail
   raygo list jobs --format json`,
@@ -40,6 +42,7 @@ func List(s *cli.Flags) *cobra.Command {
 	fs.BoolVar(&f.detail, "detail", false, "show every column")
 	tasks := listOf(s, f, "tasks", ipc.QueryTasks, taskColumns)
 	tasks.Flags().StringVar(&f.page, "page", "", "continue at `PAGE`, as printed at the end of the previous list")
+	tasks.Flags().StringVar(&f.sort, "sort", "", "with `duration`, the longest first (default: the latest submitted)")
 	cmd.AddCommand(
 		tasks,
 		listOf(s, f, "actors", ipc.QueryActors, actorColumns),
@@ -72,7 +75,7 @@ func listOf[R any](s *cli.Flags, f *listFlags, what, op string, columns []show.C
 			}
 			defer c.Close()
 			rows, err := ask.List[R](cmd.Context(), c,
-				ipc.Query{Op: op, Filters: filters, Limit: f.limit, Detail: f.detail, Page: f.page})
+				ipc.Query{Op: op, Filters: filters, Limit: f.limit, Detail: f.detail, Page: f.page, Sort: f.sort})
 			if err != nil {
 				return err
 			}

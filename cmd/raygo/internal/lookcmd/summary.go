@@ -72,7 +72,7 @@ func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Wr
 			p := s.Printer(cmd)
 			if p.Format == show.Table {
 				fmt.Fprintln(p.Notes, show.Answered(sum.Peers))
-				noteRetries(p.Notes, &sum)
+				noteAttempts(p.Notes, &sum)
 				if sum.Forgotten > 0 {
 					fmt.Fprintln(p.Notes, show.Count(sum.Forgotten), "older", what, "are no longer counted")
 				}
@@ -82,16 +82,20 @@ func summaryOf(s *cli.Flags, what, by string, count summarizer, print func(io.Wr
 	}
 }
 
-// noteRetries points out that the counts are of attempts, if any task was retried. Otherwise a reader would take a
-// FAILED attempt for a failed task.
-func noteRetries(w io.Writer, sum *ipc.Summary) {
-	retries := 0
+// noteAttempts says what the table's states do not tell.
+func noteAttempts(w io.Writer, sum *ipc.Summary) {
+	var dependents, retries, reruns int
 	for _, g := range sum.Groups {
-		retries += g.Retries
+		dependents, retries, reruns = dependents+g.Dependents, retries+g.Retries, reruns+g.Reruns
+	}
+	if dependents > 0 {
+		fmt.Fprintln(w, "FAILED only because an argument did:", show.Count(dependents))
 	}
 	if retries > 0 {
-		fmt.Fprintf(w, "counts are of attempts, retries among them: %s; a FAILED attempt may have been retried\n",
-			show.Count(retries))
+		fmt.Fprintln(w, "attempts that failed and were retried, not counted below:", show.Count(retries))
+	}
+	if reruns > 0 {
+		fmt.Fprintln(w, "reruns for lost results, not counted below:", show.Count(reruns))
 	}
 }
 
