@@ -20,6 +20,10 @@ import (
 // beyond it are counted as other functions.
 const maxCounts = 1_000
 
+// maxCountedFailures bounds the groups of failures in those counts. A job with few functions keeps all, and so its
+// first failure.
+const maxCountedFailures = 4 * maxCounts
+
 // Why a job is no longer at its peer, if the peer has gone.
 const (
 	PeerStopped = "the peer stopped"
@@ -168,7 +172,7 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 	var all []archive.Count
 	for _, t := range own {
 		row := t.Row(time.Time{})
-		row.Failures = row.Failures[:min(len(row.Failures), 3)]
+		row.Failures = row.Failures[:min(len(row.Failures), maxCountedFailures/len(own))]
 		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type, OfTasks: true})
 	}
 	return all

@@ -114,9 +114,13 @@ func (in *Inspector) openArchived(id raygo.JobID) (*Inspector, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the history of job %s: %w", id, err)
 	}
+	self := in.id
+	if in.cfg.Peers == nil { // The job may be one that a private peer has left.
+		self = row.PeerID
+	}
 	l.job, l.past = id, &Inspector{
-		log: in.log, id: in.id, state: &ended{}, born: row.Started, book: b,
-		core: sched.New(sched.Config{Self: in.id}), archived: true, cut: row.Cut || b.Tallies(nil).Missing > 0,
+		log: in.log, id: self, state: &ended{}, born: row.Started, book: b,
+		core: sched.New(sched.Config{Self: self}), archived: true, cut: row.Cut || b.Tallies(nil).Missing > 0,
 	}
 	if l.end != nil {
 		l.end.Stop()

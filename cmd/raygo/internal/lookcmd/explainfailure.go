@@ -32,7 +32,7 @@ type firstFailure struct {
 // argument.
 func isOwnFailure(g *ipc.FailureGroup) bool {
 	stopped := []string{raygo.CodeCancelled.String(), raygo.CodeJobEnded.String()}
-	return g.CauseTaskID == "" && !slices.Contains(stopped, g.Type)
+	return !g.Retried && g.CauseTaskID == "" && !slices.Contains(stopped, g.Type)
 }
 
 // findFirstFailure returns the first failure of a job, or nil if it has none.
@@ -62,7 +62,7 @@ func findFirstFailure(ctx context.Context, c *ask.Client, job *ipc.JobRow) (*fir
 	// The counts outlast the attempt, so its loss is no error.
 	attempts, _ := ask.List[ipc.TaskRow](ctx, c, ipc.Query{Op: ipc.QueryTask, ID: f.TaskID})
 	for i := range attempts.Rows {
-		if r := &attempts.Rows[i]; r.ErrorType != "" {
+		if r := &attempts.Rows[i]; r.ErrorType != "" && !r.Retried {
 			f.PeerID, f.Message, f.Traceback = r.PeerID, cmp.Or(r.ErrorMessage, f.Message), r.ErrorStack
 		}
 	}
