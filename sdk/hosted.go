@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/raygo/raygo/internal/simhook"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -12,9 +13,18 @@ import (
 type hosted struct {
 	once sync.Once
 	over chan struct{}
+	// started may be nil.
+	started simhook.Started
 }
 
 func (h *hosted) end() { h.once.Do(func() { close(h.over) }) }
+
+// begins tells a simulation that a function starts, and waits for the end of the worker if that kills its peer.
+func (h *hosted) begins(function string) {
+	if h != nil && h.started != nil && h.started(function) {
+		<-h.over
+	}
+}
 
 // ServeOn runs a worker inside this process, for the peer at the other end of conn. It returns when
 // the peer stops the worker or ctx ends. The worker is not isolated. Package simnet uses it to run
@@ -25,11 +35,12 @@ func ServeOn(ctx context.Context, conn *ipc.Conn) error {
 		return err
 	}
 	w := s.worker
-	w.hosted = &hosted{over: make(chan struct{})}
+	w.hosted = &hosted{over: make(chan struct{}), started: simhook.Of(ctx)}
 	s.routines.Go(w.execute)
 	select {
 	case <-w.hosted.over:
 	case <-ctx.Done():
+		w.hosted.end()
 	}
 	s.end(&ipc.Goodbye{State: ipc.JobFinished})
 	return nil

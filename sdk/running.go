@@ -140,6 +140,7 @@ func (w *worker) invoke(r *running, out *outbound) {
 		out.fail(r.refused)
 		return
 	}
+	w.hosted.begins(r.class.class.Function)
 	out.enc.readers = r.class.readers()
 	ctx := r.ctx
 	if d := r.class.class.Options.Timeout; d > 0 {

@@ -62,6 +62,8 @@ type Cluster struct {
 	dir   string
 	key   string // path of the cluster's key file
 	peers []*machine
+
+	triggers triggers
 }
 
 // machine is the simulated machine of one peer.
@@ -101,6 +103,7 @@ func Run(t testing.TB, cfg Config, test func(c *Cluster)) {
 	}, func(w *hosts.World) {
 		c := &Cluster{t: w.T, cfg: cfg, world: w, dir: w.T.TempDir()}
 		c.open()
+		defer c.endTriggers()
 		test(c)
 	})
 }
@@ -178,7 +181,7 @@ func (c *Cluster) start(i int) {
 		ObjectStoreMemory: 256 << 20, HTTP: "off", MemoryHigh: 2, ClusterKeyFile: c.key,
 		Listen: []string{p.Addr().String()}, LoopbackDir: m.home,
 		Simulation: &node.Simulation{
-			Transport: p.Transport(), Dial: p.Dial, Worker: raygo.ServeOn, NewJobID: p.NewID, NewCluster: true,
+			Transport: p.Transport(), Dial: p.Dial, Worker: c.workerOf(i), NewJobID: p.NewID, NewCluster: true,
 		},
 	}
 	if i > 0 {
@@ -252,6 +255,7 @@ func (c *Cluster) Driver(i int, opts ...raygo.InitOption) context.Context {
 	if n == nil {
 		c.t.Fatalf("simnet: a driver for peer %d, which is dead", i)
 	}
+	c.triggers.noteDriver(i)
 	var peer *ipc.Conn
 	dial := func(context.Context) (mine *ipc.Conn, err error) {
 		peer, mine = ipc.Pipe(0)
