@@ -53,6 +53,7 @@ func Map[A, R any](ctx context.Context, t *Task1[A, R], inputs []A) []Ref[R] {
 	for i := range inputs {
 		refs[i] = t.Remote(ctx, inputs[i])
 	}
+	watchProgress(ctx, refs, func(Ref[R]) {})
 	return refs
 }
 

@@ -223,6 +223,7 @@ func (s *attachment) end(g *ipc.Goodbye) {
 		s.pump.stop()
 		s.overdue.stop()
 		s.routines.Wait()
+		setStatusLine("")
 		s.showSummary()
 		sessions.Lock()
 		setOpenSessions(slices.DeleteFunc(sessions.open, func(x *attachment) bool { return x == s }))

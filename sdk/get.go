@@ -31,6 +31,7 @@ func Get[T any](ctx context.Context, ref Ref[T]) (T, error) {
 	var v T
 	err := getInto(ctx, ref.h, codecOf[T](), unsafe.Pointer(&v))
 	runtime.KeepAlive(ref.h)
+	hideBars()
 	return v, err
 }
 

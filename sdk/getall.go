@@ -16,6 +16,7 @@ func GetAll[T any](ctx context.Context, refs []Ref[T]) ([]T, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer hideBars()
 	vs := make([]T, len(refs))
 	c := codecOf[T]()
 	at := func(i int) *handle { return refs[i].h }

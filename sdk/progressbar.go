@@ -4,13 +4,65 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/term"
 )
 
-// progressBar shows how far a loop of Each has come. A nil bar shows nothing.
+type progressKey struct{}
+
+// WithProgress returns a context with which [Map], [Reduce], [Shuffle] and [ShuffleRefs] show the bar of
+// [ShowProgress] for their calls. They still do not wait.
+//
+//	counts := raygo.Map(raygo.WithProgress(ctx, "counting"), Count, chunks)
+func WithProgress(ctx context.Context, label string) context.Context {
+	return context.WithValue(ctx, progressKey{}, label+" ")
+}
+
+// watchProgress shows how many of refs are ready, if ctx asks for that. It calls then for each ref that
+// it needs no more.
+func watchProgress[T any](ctx context.Context, refs []Ref[T], then func(Ref[T])) {
+	label, _ := ctx.Value(progressKey{}).(string)
+	bar := newProgressBar(ctx, label, len(refs))
+	if bar == nil || len(refs) == 0 {
+		for _, ref := range refs {
+			then(ref)
+		}
+		return
+	}
+	refs = slices.Clone(refs)
+	backgroundBars.Add(1)
+	go func() {
+		defer backgroundBars.Add(-1)
+		for ref := range AsCompleted(inBackground(ctx), refs) {
+			if sessionFailure(ctx) != nil { // The remaining refs come now, ready or not.
+				bar.hide()
+				return
+			}
+			then(ref)
+			bar.advance()
+			if bar.done < bar.total {
+				bar.show()
+			}
+		}
+		bar.finish()
+	}()
+}
+
+// backgroundBars counts the goroutines of watchProgress.
+var backgroundBars atomic.Int32
+
+// hideBars erases what those have drawn, because a program that has got a value may print it.
+func hideBars() {
+	if backgroundBars.Load() > 0 {
+		setStatusLine("")
+	}
+}
+
+// progressBar shows how far a loop of Each, or the calls of watchProgress, have come. A nil bar shows nothing.
 type progressBar struct {
 	// task is the context of the task that runs the loop, whose progress goes to its peer. It is nil
 	// in a driver, which draws on its terminal.

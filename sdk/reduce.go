@@ -15,16 +15,19 @@ const reduceFanIn = 8
 // associative, but need not be commutative. With no refs, merge is called once with an empty slice.
 // If one of refs fails, the result fails with the same error.
 func Reduce[T any](ctx context.Context, merge *Task1[[]T, T], refs []Ref[T]) Ref[T] {
-	if len(refs) <= reduceFanIn {
-		return merge.RemoteArgs(ctx, All(refs))
+	var merges []Ref[T]
+	for len(refs) > reduceFanIn {
+		level := len(merges)
+		for group := range slices.Chunk(refs, reduceFanIn) {
+			merges = append(merges, merge.RemoteArgs(ctx, All(group)))
+		}
+		refs = merges[level:]
 	}
-	var partials []Ref[T]
-	for group := range slices.Chunk(refs, reduceFanIn) {
-		partials = append(partials, merge.RemoteArgs(ctx, All(group)))
-	}
-	root := Reduce(ctx, merge, partials)
-	for _, partial := range partials {
-		Release(partial) // The task that reads it keeps it for as long as necessary.
-	}
+	root := merge.RemoteArgs(ctx, All(refs))
+	watchProgress(ctx, append(merges, root), func(merged Ref[T]) {
+		if merged.h != root.h {
+			Release(merged) // The task that reads it keeps it for as long as necessary.
+		}
+	})
 	return root
 }

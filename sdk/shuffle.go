@@ -31,16 +31,16 @@ func (p Partition[P]) add(c *call) { All(p).add(c) }
 // Shuffle panics unless n is from 1 to 100,000.
 func Shuffle[A, P any](ctx context.Context, split *Task2[A, int, []P], inputs []A, n int) []Partition[P] {
 	split = split.Options(NumReturns(n))
-	return shuffle(inputs, n, func(input A) Ref[[]P] { return split.Remote(ctx, input, n) })
+	return shuffle(ctx, inputs, n, func(input A) Ref[[]P] { return split.Remote(ctx, input, n) })
 }
 
 // ShuffleRefs is [Shuffle] for inputs that are in the cluster already, such as the results of [Map].
 func ShuffleRefs[A, P any](ctx context.Context, split *Task2[A, int, []P], inputs []Ref[A], n int) []Partition[P] {
 	split = split.Options(NumReturns(n))
-	return shuffle(inputs, n, func(input Ref[A]) Ref[[]P] { return split.RemoteArgs(ctx, input, Val(n)) })
+	return shuffle(ctx, inputs, n, func(input Ref[A]) Ref[[]P] { return split.RemoteArgs(ctx, input, Val(n)) })
 }
 
-func shuffle[A, P any](inputs []A, n int, split func(A) Ref[[]P]) []Partition[P] {
+func shuffle[A, P any](ctx context.Context, inputs []A, n int, split func(A) Ref[[]P]) []Partition[P] {
 	if n < 1 || n > shared.MaxReturns { // Without a partition, there is no ref to carry an error.
 		panic(fmt.Sprintf("raygo: %s: shuffle into %d partitions: want 1 to %d", callerLine(), n, shared.MaxReturns))
 	}
@@ -52,6 +52,7 @@ func shuffle[A, P any](inputs []A, n int, split func(A) Ref[[]P]) []Partition[P]
 		}
 		Release(whole) // so that each piece can be freed on its own
 	}
+	watchProgress(ctx, partitions[n-1], func(Ref[P]) {})
 	return partitions
 }
 
