@@ -50,8 +50,11 @@ func printLog(l *ipc.Log) {
 		prefix = fmt.Sprintf("(raygo peer=%s) ", shortPeer(l.Peer))
 	}
 	for _, line := range l.Lines {
-		b.WriteString(prefix)
-		b.WriteString(line)
+		if record, ok := withOrigin(line, l); ok && l.PID != 0 {
+			b.WriteString(record)
+		} else {
+			b.WriteString(prefix + line)
+		}
 		b.WriteByte('\n')
 	}
 	writeStderr(b.String())

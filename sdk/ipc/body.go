@@ -272,6 +272,9 @@ type Log struct {
 	Hint bool `cbor:"7,keyasint,omitempty"`
 	// Actor names the actor that wrote the lines: by what it calls itself, or else by its class.
 	Actor string `cbor:"8,keyasint,omitempty"`
+	// Task is the ID of the task that wrote them, if any, and Host names its machine.
+	Task string `cbor:"11,keyasint,omitempty"`
+	Host string `cbor:"12,keyasint,omitempty"`
 
 	// Calls has one running call of that actor for each process that was calling it. Only peers
 	// read it.

@@ -109,10 +109,14 @@ func (w *worker) takePiece(stderr bool, piece []byte, endsLine bool) (queued int
 		}
 		source = w.source()
 		if !onlyEndsLine {
-			w.job.Print(&ipc.Log{
-				Function: function, Actor: w.actorTitle(), Peer: pool.Self, PID: source.PID, Stderr: stderr,
-				Lines: []string{text}, Calls: pool.Loop.Core().Callers(w.id),
-			})
+			l := &ipc.Log{
+				Function: function, Actor: w.actorTitle(), Peer: pool.Self, Host: pool.Machine.Hostname,
+				PID: source.PID, Stderr: stderr, Lines: []string{text}, Calls: pool.Loop.Core().Callers(w.id),
+			}
+			if !task.IsZero() {
+				l.Task = task.String()
+			}
+			w.job.Print(l)
 		}
 		queued = w.job.OutputQueued()
 	})
