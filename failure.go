@@ -86,7 +86,9 @@ type Failure struct {
 	Object string `cbor:"15,keyasint,omitempty" joblog:"-"`
 	// Host is the name of the worker's machine. Only workers set it, since 0.5.0.
 	Host string `cbor:"16,keyasint,omitempty" joblog:"-"`
-	// The keys 30 and 31 are taken: see ipc.RefusalOf. So is 32, by Python.
+	// Missing is the topmost file or folder that the worker lacks of a path in the task's error.
+	Missing string `cbor:"33,keyasint,omitempty" joblog:"-"`
+	// The keys 30 and 31 are taken: see ipc.RefusalOf. So are 32 and 34, by Python.
 }
 
 // Cause is one registered error in a failure's chain: a sentinel has a name

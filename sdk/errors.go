@@ -83,6 +83,9 @@ type TaskError struct {
 	// as they arrived, so that a task that returns this error passes them on.
 	causes   []error
 	failures []shared.Cause
+
+	// advice says how the task would get a file that it has missed, and that this process has.
+	advice string
 }
 
 // Error is the function's name and its message, and the host if that is another machine.
@@ -92,6 +95,9 @@ func (e *TaskError) Error() string {
 		if lost, ok := errors.AsType[*lostCauseError](cause); ok {
 			text += " (" + lost.Error() + ")"
 		}
+	}
+	if e.advice != "" {
+		return fmt.Sprintf("%s (%s)", text, e.advice)
 	}
 	if e.Host == "" || e.Host == hostname() {
 		return text
@@ -190,5 +196,6 @@ func taskErrorOf(f *shared.Failure) *TaskError {
 	return &TaskError{
 		Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
 		Attempt: f.Attempt, PID: f.PID, Host: f.Host, causes: causesOf(f.Causes), failures: f.Causes,
+		advice: adviceOnMissing(f.Missing, f.Host),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -182,7 +183,7 @@ func (out *outbound) failWith(err error) {
 	if p, ok := errors.AsType[*panicError](err); ok {
 		f.Stack = p.stack
 	}
-	f.Causes = causesIn(err, r.class.readers())
+	f.Causes, f.Missing = causesIn(err, r.class.readers()), strings.ToValidUTF8(missingPart(err), "?")
 	out.fail(f)
 	matches := slices.ContainsFunc(f.Causes, func(c shared.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
 	if opts.RetryExceptions || matches {

@@ -27,7 +27,8 @@ func TestARecordOfSlogKeepsItsFormatAndGetsItsOrigin(t *testing.T) {
 		t.Errorf("the JSON has %+v", got)
 	}
 	const attrs = ` task=a1 function=parse host="big box"`
-	if text := shown(slog.NewTextHandler(&out, &slog.HandlerOptions{AddSource: true})); !strings.HasSuffix(text, attrs) {
+	withSource := &slog.HandlerOptions{AddSource: true}
+	if text := shown(slog.NewTextHandler(&out, withSource)); !strings.HasSuffix(text, attrs) {
 		t.Errorf("the text is %q", text)
 	}
 	if text, _ := withOrigin("2026/03/04 12:00:00 INFO read rows=3", origin); !strings.HasSuffix(text, "rows=3"+attrs) {

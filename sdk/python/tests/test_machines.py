@@ -36,6 +36,46 @@ def test_a_host_that_lacks_a_package_names_the_line_that_ships_it(tmp_path):
     assert said.count(f'init(runtime_env={{"pip": ["pytest=={pytest.__version__}"]}})') == 3, said
 
 
+def test_one_error_names_all_packages_that_a_host_lacks_also_after_a_late_import(tmp_path):
+    with Cluster() as cluster:
+        run(sys.executable, "-m", "venv", "--without-pip", cluster.shared)
+        laptop = cluster.add(cpus=0)
+        cluster.add(f"--python={cluster.shared}/bin/python")
+        script = """
+            import attrs, pluggy
+            def read():
+                raise ImportError("Unable to find a usable engine; tried using: 'iniconfig'")
+            def unrelated():
+                from os import absent
+            for function in (lambda: pluggy.__name__), read, unrelated:
+                try:
+                    raygo.get(raygo.remote(function).remote())
+                except Exception as error:
+                    print(*[name for name in ("attrs", "iniconfig", "pluggy") if f'"{name}==' in str(error)])
+        """
+        assert laptop.drive(tmp_path, script).stdout == "attrs pluggy\nattrs iniconfig pluggy\n\n"
+
+
+def test_a_missing_file_that_the_driver_has_names_the_host_and_working_dir(tmp_path):
+    script = """
+        import pandas
+        os.chdir(os.path.dirname(__file__))
+        os.makedirs("data"), os.makedirs("sent")
+        raygo.init(runtime_env={"working_dir": "sent"})
+        table = pandas.DataFrame({"a": [1]})
+        table.to_parquet("data/m0.parquet")
+        host = os.uname().nodename
+        calls = (pandas.read_parquet, "data/m0.parquet"), (table.to_csv, "data/out.csv"), (open, "absent")
+        for function, path in calls:
+            try:
+                raygo.get(raygo.remote(lambda call, path: call(path)).remote(function, path))
+            except OSError as error:
+                print(f"has data, and the task on host {host}" in str(error), "working_dir" in str(error))
+    """
+    with Cluster() as cluster:
+        assert cluster.add().drive(tmp_path, script).stdout == "True True\nTrue True\nFalse False\n"
+
+
 def test_a_topology_may_name_peers_but_no_racks(session):
     for topology, strategy in [(None, "PACK"), ({"ray.io/node-id": "SPREAD"}, "SPREAD")]:
         group = raygo.util.placement_group([{"CPU": 1}], strategy=None, topology_strategy=topology)

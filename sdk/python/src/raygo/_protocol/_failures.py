@@ -18,7 +18,8 @@ _CODE, _MESSAGE, _FUNCTION, _TASK, _PEER, _STACK, _ATTEMPT, _PID = range(1, 9)
 _CAUSES, _CAUSE_NAME, _CAUSE_VALUE = 11, 1, 2
 _ACTOR, _INNER, _REASON, _OBJECT, _HOST = range(12, 17)
 _LACKS = 30  # see ipc.RefusalOf in Go
-_ACTOR_LABELS = 32  # only Python reads it
+_MISSING = 33
+_ACTOR_LABELS, _IMPORTABLE = 32, 34  # only Python reads them
 _APP, _CANCELLED, _TIMEOUT = 1, 2, 3
 ACTOR_DIED, ACTOR_UNAVAILABLE, NO_ACTOR, NAME_TAKEN = range(21, 25)
 _CLASSES: dict[int, type[RayError]] = {
@@ -80,6 +81,10 @@ def encode(error: BaseException, origin: Origin, pickled: bytes, advice: list[st
     failure[_STACK] = text(traceback_of(error) + "".join(f"raygo: {line}\n" for line in advice))
     failure[_HOST] = text(os.uname().nodename)
     failure[_CAUSES] = [{_CAUSE_NAME: "python", _CAUSE_VALUE: pickled}]
+    if isinstance(refusal.error if refusal else cause, ImportError):
+        failure[_IMPORTABLE] = text(_lacking.importable())
+    elif cause is error and (path := _lacking.missing_part(error)):
+        failure[_MISSING] = text(path)
     if actor:
         failure[_ACTOR_LABELS] = text(actor)
     if refusal:
@@ -208,7 +213,9 @@ def error_of(failure: dict[int, Any]) -> RayError:
     if failure[_CODE] != _APP:
         return _system_error(failure)
     stack = _with_lines(failure.get(_STACK, ""))
-    stack += _lacking.advice(stack)
+    host = failure.get(_HOST) or failure.get(_PEER, "")
+    stack += _lacking.advice_on_packages(stack, message, failure.get(_IMPORTABLE, ""), host)
+    stack += _lacking.advice_on_file(failure.get(_MISSING, ""), host)
     pickles = [c.get(_CAUSE_VALUE, b"") for c in failure.get(_CAUSES, ()) if c[_CAUSE_NAME] == "python"]
     cause: BaseException
     if not pickles:  # the task is a Go function

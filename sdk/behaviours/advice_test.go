@@ -1,0 +1,68 @@
+package behaviours
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/node"
+	raygo "github.com/raygo/raygo/sdk"
+	"github.com/raygo/raygo/sdk/ipc"
+)
+
+var (
+	readNamed    = raygo.Func1(readNamedFn)
+	addAll       = raygo.Func1(addAllFn)
+	reduceWithin = raygo.Func1(reduceWithinFn)
+)
+
+func readNamedFn(_ context.Context, name string) ([]byte, error) { return os.ReadFile(name) }
+
+func addAllFn(_ context.Context, values []time.Duration) (sum time.Duration, err error) {
+	for _, v := range values {
+		sum += v
+	}
+	return sum, nil
+}
+
+// reduceWithinFn ends only when it is cancelled, so that its progress can be read.
+func reduceWithinFn(ctx context.Context, n int) (bool, error) {
+	naps := raygo.Map(ctx, sleep, make([]time.Duration, n))
+	if _, err := raygo.Get(ctx, raygo.Reduce(raygo.WithProgress(ctx, "adding"), addAll, naps)); err != nil {
+		return false, err
+	}
+	<-ctx.Done()
+	return true, nil
+}
+
+func TestAMissingFileThatTheDriverHasNamesWorkingDir(t *testing.T) {
+	ctx := peertest.Start(t, node.Config{}).Driver(raygo.WorkingDir(t.TempDir()))
+	for name, isAdvised := range map[string]bool{"advice_test.go": true, "actors/new.csv": true, "nowhere.csv": false} {
+		_, err := raygo.Get(ctx, readNamed.Remote(ctx, name))
+		if !errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), "raygo.WorkingDir") != isAdvised {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestReduceInATaskReportsItsProgress(t *testing.T) {
+	p := peertest.Start(t, node.Config{})
+	ctx := p.Driver()
+	task := reduceWithin.Remote(ctx, 20) // three merges, and that of their results
+	defer raygo.Release(task)
+	for progress := ""; progress != "4/4"; time.Sleep(10 * time.Millisecond) {
+		var tasks ipc.Rows[ipc.TaskRow]
+		p.Ask(t, &ipc.Query{Op: ipc.QueryTask, ID: task.ID()[:40]}, &tasks)
+		for _, row := range tasks.Rows {
+			progress = row.Progress
+			if row.ErrorType != "" {
+				t.Fatal(row.ErrorMessage)
+			}
+		}
+	}
+}
