@@ -94,11 +94,12 @@ def test_the_command_ray_finds_the_private_peer_of_a_running_program(monkeypatch
 
 
 @pytest.mark.skipif(sys.version_info < (3, 11), reason="a bare raise keeps the old traceback")
-def test_the_error_of_a_task_has_only_the_users_frames():
+def test_the_error_of_a_task_has_only_the_users_frames_and_names_the_host():
     raygo.init(num_cpus=1)
     with pytest.raises(ZeroDivisionError) as raised:
         raygo.get(raygo.remote(lambda: 1 / 0).remote())
     assert [entry.path for entry in raised.traceback] == [Path(__file__)]
+    assert f"host={os.uname().nodename})" in str(raised.value)
 
 
 @pytest.mark.linux("titles of processes")

@@ -48,6 +48,7 @@ class RayTaskError(RayError):
     """
 
     _actor_labels = ""  # which actor ran it, if it is a method
+    _host = ""  # the machine that ran it
 
     def __init__(
         self, function_name: str, traceback_str: str, cause: BaseException, pid: int = 0, peer: str = ""
@@ -61,7 +62,8 @@ class RayTaskError(RayError):
         self.ip: str | None = None  # `peer` says where the task ran
 
     def __str__(self) -> str:
-        where = ", ".join(filter(None, (f"pid={self.pid}", f"peer={self.peer[-8:]}", self._actor_labels)))
+        host = self._host and f"host={self._host}"
+        where = ", ".join(filter(None, (f"pid={self.pid}", f"peer={self.peer[-8:]}", host, self._actor_labels)))
         return f"{self.function_name}() failed ({where})\n{self.traceback_str.rstrip()}"
 
     def __repr__(self) -> str:

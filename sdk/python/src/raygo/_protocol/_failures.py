@@ -226,6 +226,7 @@ def error_of(failure: dict[int, Any]) -> RayError:
         except Exception:
             cause = UnserializableException(message)
     error = RayTaskError(function, stack, cause, failure.get(_PID, 0), failure.get(_PEER, ""))
+    error._host = failure.get(_HOST, "")
     if _ACTOR_LABELS in failure:
         error._actor_labels = failure[_ACTOR_LABELS]
     return error.as_instanceof_cause()
