@@ -1,6 +1,8 @@
-"""`raygo explain` after a script has ended with its private peer."""
+"""Commands that find the jobs of private peers by themselves."""
 
+import contextlib
 import json
+import subprocess
 import sys
 
 from peers import run, write
@@ -41,3 +43,43 @@ def test_the_first_failure_is_neither_retried_nor_cancelled_nor_inherited(monkey
     assert (first["failed_because_of_it"], first["other_failures"]) == (3, 8)
     assert first["peer_id"] == job["peer_id"]
     assert "raise ValueError(word)" in first["error_stack"]
+
+
+def test_cancel_does_not_choose_between_programs(monkeypatch, tmp_path):
+    source = """
+        import sys, raygo
+
+        raygo.init()
+        print(raygo.get_runtime_context().get_job_id(), flush=True)
+        sys.stdin.read()
+    """
+    write(tmp_path, {"app/main.py": source})
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with contextlib.ExitStack() as stack:
+        first, second = (
+            stack.enter_context(subprocess.Popen([sys.executable, "main.py"], cwd=tmp_path / "app", **pipes))
+            for _ in range(2)
+        )
+        jobs = [program.stdout.readline().strip() for program in (first, second)]
+        for args in ([], ["main.py"]):
+            assert ", ".join(sorted(jobs)) in run("raygo", "cancel", *args, ok=False).stderr
+        second.communicate()
+        assert f"cancelling job {jobs[0]}" in run("raygo", "cancel", "main.py").stderr
+
+
+def test_files_are_not_removed_by_a_jobs_name(monkeypatch, tmp_path):
+    source = """
+        import pathlib, raygo
+
+        raygo.init(runtime_env={"working_dir": "."})
+        raygo.get(raygo.remote(lambda: pathlib.Path("model").write_text("weights")).remote())
+    """
+    write(tmp_path, {"app/main.py": source})
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    run(sys.executable, "main.py", cwd=tmp_path / "app")
+    assert "needs a job's ID" in run("raygo", "files", "main.py", "--remove", ok=False).stderr
+    (folder,) = json.loads(run("raygo", "files", "main.py", "--format=json").stdout)["rows"]
+    assert "1 folder removed" in run("raygo", "files", folder["job_id"], "--remove").stdout

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -129,6 +130,30 @@ func (f *Flags) dialJob(cmd *cobra.Command, text string) (chosen *ask.Client, jo
 		return nil, nil, err
 	}
 	return chosen, job, nil
+}
+
+// RunningJobs is ids.Running in all places. It is for commands that must not guess.
+func (f *Flags) RunningJobs(cmd *cobra.Command, name string) (jobs []string, err error) {
+	ctx := cmd.Context()
+	cluster, err := f.DialCluster(cmd)
+	switch {
+	case err == nil:
+		jobs, err = ids.Running(ctx, cluster, name)
+		_ = cluster.Close()
+	case f.hasNoCluster(ctx, err):
+		err = nil
+	}
+	if err != nil || f.isNamed() {
+		return jobs, err
+	}
+	for _, socket := range node.PrivateSockets() {
+		if c, err := dialPrivate(ctx, socket); err == nil {
+			more, _ := ids.Running(ctx, c, name) // its program may just have ended
+			jobs = append(jobs, more...)
+			_ = c.Close()
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(jobs))), nil // a program's bridge lists its cluster's jobs
 }
 
 // privatePeers connects to the user's private peers that answer, and last to the history of those that have ended.

@@ -3,7 +3,6 @@ package ids
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -79,22 +78,17 @@ func JobMeant(ctx context.Context, c *ask.Client, text string) (*ipc.JobRow, err
 // HasJob reports whether text begins with the whole ID of a job, as the IDs of its tasks and objects do.
 func HasJob(text string) bool { return len(text) >= Jobs.whole && isHex(text) }
 
-// OneRunning returns the ID of the one unfinished job that has a name, or of the user's only one if name is "". It is
-// for commands that must not guess. It returns "" if there is none.
-func OneRunning(ctx context.Context, c *ask.Client, name string) (string, error) {
+// Running returns the IDs of the user's unfinished jobs that have a name, or of all of them if name is "".
+func Running(ctx context.Context, c *ask.Client, name string) (running []string, err error) {
 	all, err := allJobs(ctx, c)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	jobs := usersOwn(ctx, c, all)
-	var running []string
 	for i := range jobs {
 		if r := &jobs[i]; r.Ended.IsZero() && (name == "" || r.Name == name) {
 			running = append(running, r.JobID)
 		}
 	}
-	if len(running) > 1 {
-		return "", fmt.Errorf("%d such jobs are running: name one of %s", len(running), strings.Join(running, ", "))
-	}
-	return strings.Join(running, ""), nil
+	return running, nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -31,12 +32,12 @@ A submitted program gets SIGTERM, or SIGINT if it handles only that. The job end
 when the program exits, or after its --stop-timeout.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := dialToCancel(cmd, s, args)
+			c, text, err := dialToCancel(cmd, s, args)
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			id, err := whatToCancel(cmd, c, args)
+			id, err := ids.Resolve(cmd.Context(), c, text, ids.Jobs, ids.Tasks)
 			if err != nil {
 				return err
 			}
@@ -64,33 +65,32 @@ when the program exits, or after its --stop-timeout.`,
 	return cmd
 }
 
-// dialToCancel connects to the peer that has what args names. Without args, a cluster hides private peers.
-func dialToCancel(cmd *cobra.Command, s *cli.Flags, args []string) (*ask.Client, error) {
+// dialToCancel connects to the peer that has the task or job in args, and returns its ID or a beginning of that. A
+// job's name, and no args, stand for the user's only such job that runs.
+func dialToCancel(cmd *cobra.Command, s *cli.Flags, args []string) (c *ask.Client, text string, err error) {
+	name, errNone := "", errors.New("none of your jobs is running")
 	if len(args) > 0 {
-		return s.DialHistory(cmd, args)
-	}
-	return s.Dial(cmd)
-}
-
-// whatToCancel returns the ID of the task or job in args, or of the user's only running job.
-func whatToCancel(cmd *cobra.Command, c *ask.Client, args []string) (string, error) {
-	ctx := cmd.Context()
-	if len(args) == 0 {
-		id, err := ids.OneRunning(ctx, c, "")
-		if err == nil && id == "" {
-			return "", errors.New("none of your jobs is running")
-		} else if err == nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), "raygo: cancelling job", id)
+		if c, err = s.DialHistory(cmd, args); err != nil {
+			return nil, "", err
 		}
-		return id, err
+		name = args[0]
+		latest := ids.JobNamed(cmd.Context(), c, name)
+		if latest == "" || ids.Submitted(cmd.Context(), c, name) != "" {
+			return c, args[0], nil
+		}
+		_ = c.Close()
+		errNone = fmt.Errorf("none of your running jobs is called %s; the latest job of that name is %s", name, latest)
 	}
-	named := ids.JobNamed(ctx, c, args[0])
-	if named == "" || ids.Submitted(ctx, c, args[0]) != "" {
-		return ids.Resolve(ctx, c, args[0], ids.Jobs, ids.Tasks)
+	jobs, err := s.RunningJobs(cmd, name)
+	switch {
+	case err != nil:
+		return nil, "", err
+	case len(jobs) == 0: // a holder of the cluster's key must not end a colleague's main.py
+		return nil, "", errNone
+	case len(jobs) > 1:
+		return nil, "", fmt.Errorf("%d such jobs are running: name one of %s", len(jobs), strings.Join(jobs, ", "))
 	}
-	id, err := ids.OneRunning(ctx, c, args[0])
-	if err == nil && id == "" { // a holder of the cluster's key must not end a colleague's main.py
-		err = fmt.Errorf("none of your running jobs is called %s; the latest job of that name is %s", args[0], named)
-	}
-	return id, err
+	fmt.Fprintln(cmd.ErrOrStderr(), "raygo: cancelling job", jobs[0])
+	c, err = s.DialHistory(cmd, jobs)
+	return c, jobs[0], err
 }

@@ -32,6 +32,8 @@ type finder struct {
 
 	// waitsForClose says that the folders of a job that has just ended are of no use until they are closed.
 	waitsForClose bool
+	// needsID refuses a job's name, which may stand for another job than the user thinks, even a colleague's.
+	needsID bool
 }
 
 // closeWait is how long peers are given to stop an ended job's processes and delete its temporary files.
@@ -53,7 +55,12 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 	}
 	c, err := f.connect(cmd, job)
 	if err == nil && job != "" && !ids.HasJob(job) {
-		job = cmp.Or(ids.Submitted(cmd.Context(), c, job), ids.JobNamed(cmd.Context(), c, job), job)
+		submitted, named := ids.Submitted(cmd.Context(), c, job), ids.JobNamed(cmd.Context(), c, job)
+		if f.needsID && submitted == "" && named != "" {
+			_ = c.Close()
+			return cli.Usagef("--remove needs a job's ID, and %s is a name: 'raygo files' lists both", job)
+		}
+		job = cmp.Or(submitted, named, job)
 	}
 	shelved := f.shelved(job, cmd.ErrOrStderr())
 	unnamed := f.flags.Address == "" && errors.Is(err, ask.ErrNoPeer)
@@ -155,14 +162,15 @@ func Files(s *cli.Flags) *cobra.Command {
 where private peers leave them. 'raygo fetch JOB --list' names the files themselves.
 
 A folder stays until you remove it, unless its peer has a time in --keep-files. None is
-deleted to free space. --remove deletes the listed folders now, unless they are in use.`,
+deleted to free space. --remove deletes the listed folders now, unless they are in use.
+It takes no job's name.`,
 		Example: "  raygo files\n  raygo files 4f1b… --remove\n  raygo files --older-than 168h --remove",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if l.remove && len(args) == 0 && !cmd.Flags().Changed("older-than") {
 				return cli.Usagef("--remove needs a JOB or --older-than; --older-than 0 means all ended jobs")
 			}
-			l.waitsForClose = l.remove
+			l.waitsForClose, l.needsID = l.remove, l.remove
 			return l.with(cmd, args, func(kept *results.Kept) error { return l.run(cmd, kept) })
 		},
 	}
