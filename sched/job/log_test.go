@@ -190,6 +190,7 @@ func fill(t *testing.T, sh *shape, v reflect.Value) string {
 			name := sh.typ.Name() + "." + sh.typ.Field(i).Name
 			local := slices.Contains([]string{
 				"Task.Soft", "Actor.Soft", "Borrow.Resumes", "Failure.Reason", "Failure.Object", "Failure.Host",
+				"Failure.Missing", // Only workers set it, and the log has their failures as bytes.
 				"MethodOptions.ReadOnly", "Borrow.Visits", "ActorOptions.OfJob", "MethodOptions.AllOutput",
 				"TaskResult.Worker", "TaskResult.Started", "Strategy.Prefer", "Strategy.Spread",
 				"Options.MaxConcurrent", "Options.LimitOf", // see msg.ForLog
