@@ -37,12 +37,13 @@ func watchProgress[T any](ctx context.Context, refs []Ref[T], then func(Ref[T]))
 	backgroundBars.Add(1)
 	go func() {
 		defer backgroundBars.Add(-1)
-		for ref := range AsCompleted(inBackground(ctx), refs) {
+		for i := range completionOrder(inBackground(ctx), refs) {
 			if sessionFailure(ctx) != nil { // The remaining refs come now, ready or not.
 				bar.hide()
 				return
 			}
-			then(ref)
+			then(refs[i])
+			dropLate(&refs[i]) // The bar must not keep a result that the program has dropped.
 			bar.advance()
 			if bar.done < bar.total {
 				bar.show()
@@ -50,6 +51,17 @@ func watchProgress[T any](ctx context.Context, refs []Ref[T], then func(Ref[T]))
 		}
 		bar.finish()
 	}()
+}
+
+// dropLate clears a ref and prompts a garbage collection, since those that followed its making may be over.
+func dropLate[T any](ref *Ref[T]) {
+	s := ref.h.latest().e.s
+	*ref = Ref[T]{}
+	if s != nil {
+		s.mu.Lock()
+		s.touch()
+		s.mu.Unlock()
+	}
 }
 
 // backgroundBars counts the goroutines of watchProgress.

@@ -140,10 +140,17 @@ func split[R any](refs []R, at []int) (ready, pending []R) {
 // yields the remaining refs, and Get returns their errors.
 func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 	return func(yield func(R) bool) {
+		completionOrder(ctx, refs)(func(i int) bool { return yield(refs[i]) })
+	}
+}
+
+// completionOrder is AsCompleted with indices. It does not read a ref again once it has yielded its index.
+func completionOrder[R AnyRef](ctx context.Context, refs []R) iter.Seq[int] {
+	return func(yield func(int) bool) {
 		sc, err := scopeOf(ctx)
 		if err != nil { // Get returns this error for each ref
-			for _, r := range refs {
-				if !yield(r) {
+			for i := range refs {
+				if !yield(i) {
 					return
 				}
 			}
@@ -156,7 +163,7 @@ func AsCompleted[R AnyRef](ctx context.Context, refs []R) iter.Seq[R] {
 		defer set.leave()
 		for range refs {
 			i, err := sc.nextOf(ctx, set)
-			if err != nil || !yield(refs[i]) {
+			if err != nil || !yield(int(i)) {
 				return
 			}
 		}

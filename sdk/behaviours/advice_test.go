@@ -19,6 +19,8 @@ var (
 	readNamed    = raygo.Func1(readNamedFn)
 	addAll       = raygo.Func1(addAllFn)
 	reduceWithin = raygo.Func1(reduceWithinFn)
+	blobAfter    = raygo.Func1(blobAfterFn)
+	mapWithin    = raygo.Func1(mapWithinFn)
 )
 
 func readNamedFn(_ context.Context, name string) ([]byte, error) { return os.ReadFile(name) }
@@ -36,6 +38,19 @@ func reduceWithinFn(ctx context.Context, n int) (bool, error) {
 	if _, err := raygo.Get(ctx, raygo.Reduce(raygo.WithProgress(ctx, "adding"), addAll, naps)); err != nil {
 		return false, err
 	}
+	<-ctx.Done()
+	return true, nil
+}
+
+func blobAfterFn(ctx context.Context, d time.Duration) ([]byte, error) {
+	_, err := sleepFn(ctx, d)
+	return make([]byte, 1<<20), err
+}
+
+// mapWithinFn drops the refs of three calls that take d, and of one that does not end. It ends only when it is
+// cancelled.
+func mapWithinFn(ctx context.Context, d time.Duration) (bool, error) {
+	raygo.Map(raygo.WithProgress(ctx, "making"), blobAfter, []time.Duration{d, d, d, time.Hour})
 	<-ctx.Done()
 	return true, nil
 }
@@ -65,4 +80,16 @@ func TestReduceInATaskReportsItsProgress(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAProgressBarKeepsNoResultThatItHasCounted(t *testing.T) {
+	p := peertest.Start(t, node.Config{CPUs: 5})
+	const late = 4 * time.Second // after the collections that follow the making of refs
+	defer raygo.Release(mapWithin.Remote(p.Driver(), late))
+	eventually(t, "the results are made", func() bool {
+		var tasks ipc.Rows[ipc.TaskRow]
+		p.Ask(t, &ipc.Query{Op: ipc.QueryTasks, Filters: []string{"state=FINISHED"}}, &tasks)
+		return len(tasks.Rows) == 3
+	})
+	eventually(t, "they are freed", func() bool { return p.Account().Store.Objects == 0 })
 }
