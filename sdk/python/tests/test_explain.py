@@ -83,3 +83,29 @@ def test_files_are_not_removed_by_a_jobs_name(monkeypatch, tmp_path):
     assert "needs a job's ID" in run("raygo", "files", "main.py", "--remove", ok=False).stderr
     (folder,) = json.loads(run("raygo", "files", "main.py", "--format=json").stdout)["rows"]
     assert "1 folder removed" in run("raygo", "files", folder["job_id"], "--remove").stdout
+
+
+def test_the_beginning_of_an_id_must_fit_one_job_in_all_places(monkeypatch, tmp_path):
+    source = """
+        import sys, raygo
+
+        raygo.init(num_cpus=0)
+        print(raygo.get_runtime_context().get_job_id(), flush=True)
+        sys.stdin.read()
+    """
+    write(tmp_path, {"main.py": source})
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with contextlib.ExitStack() as stack:
+        by_digit = {}
+        while True:  # at most 17 times
+            program = stack.enter_context(subprocess.Popen([sys.executable, "main.py"], cwd=tmp_path, **pipes))
+            job = program.stdout.readline().strip()
+            if (other := by_digit.setdefault(job[0], job)) != job:
+                break
+        for command in (["cancel"], ["files", "--remove"], ["explain"]):
+            refusal = run("raygo", *command, job[0], ok=False).stderr
+            assert job in refusal
+            assert other in refusal
+        assert job in run("raygo", "get", "job", job[:-1]).stdout

@@ -92,8 +92,32 @@ func (f *Flags) DialJob(cmd *cobra.Command, args []string) (c *ask.Client, text 
 	return c, job.JobID, nil
 }
 
-// dialJob connects to the peer with the latest job that text may stand for, as in ids.JobMeant. If there is no such job
-// or no choice, it returns the first peer, and no job.
+// ErrSeveralJobs is wrapped by the error for a beginning of an ID that fits jobs in several places.
+var ErrSeveralJobs = errors.New("give more of the ID")
+
+// jobAt is a job, and the peer that has it.
+type jobAt struct {
+	*ipc.JobRow
+	peer *ask.Client
+}
+
+// choose returns the job that text stands for, of those that ids.JobMeant has found in each place. A name counts before
+// an ID, as in ids.Resolve.
+func choose(found []jobAt, text string) (*ask.Client, *ipc.JobRow, error) {
+	named := slices.DeleteFunc(slices.Clone(found), func(j jobAt) bool { return text != "" && j.Name != text })
+	if len(named) > 0 {
+		latest := slices.MaxFunc(named, func(a, b jobAt) int { return a.Started.Compare(b.Started) })
+		return latest.peer, latest.JobRow, nil
+	}
+	first := found[0]
+	if i := slices.IndexFunc(found, func(j jobAt) bool { return j.JobID != first.JobID }); i >= 0 {
+		return nil, nil, fmt.Errorf("job %q could be %s or %s: %w", text, first.JobID, found[i].JobID, ErrSeveralJobs)
+	}
+	return first.peer, first.JobRow, nil
+}
+
+// dialJob connects to the peer with the job that text stands for: see choose. If there is no such job or no choice, it
+// returns the first peer, and no job.
 func (f *Flags) dialJob(cmd *cobra.Command, text string) (chosen *ask.Client, job *ipc.JobRow, err error) {
 	ctx := cmd.Context()
 	cluster, err := f.DialCluster(cmd)
@@ -107,18 +131,20 @@ func (f *Flags) dialJob(cmd *cobra.Command, text string) (chosen *ask.Client, jo
 	if err == nil {
 		all = append([]*ask.Client{cluster}, all...)
 	}
+	var found []jobAt
 	for _, c := range all {
-		found, askErr := ids.JobMeant(ctx, c, text)
+		row, askErr := ids.JobMeant(ctx, c, text)
 		if askErr != nil && c == cluster { // an older job of a private peer must not pass for the latest
-			chosen, job = nil, nil
 			break
 		}
-		if found != nil && (job == nil || found.Started.After(job.Started)) {
-			chosen, job = c, found
+		if row != nil {
+			found = append(found, jobAt{row, c})
 		}
 	}
-	// Otherwise the text may still be an actor's name, unless it is a job of a cluster that does not answer.
-	if chosen == nil && (err == nil || !ids.HasJob(text) && f.hasNoCluster(ctx, err)) {
+	if len(found) > 0 {
+		chosen, job, err = choose(found, text)
+	} else if err == nil || !ids.HasJob(text) && f.hasNoCluster(ctx, err) {
+		// The text may still be an actor's name, unless it is a job of a cluster that does not answer.
 		chosen = all[0]
 	}
 	for _, c := range all {

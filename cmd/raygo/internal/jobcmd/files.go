@@ -67,6 +67,8 @@ func (f *finder) with(cmd *cobra.Command, args []string, use func(*results.Kept)
 	switch {
 	case err == nil:
 		defer c.Close()
+	case errors.Is(err, cli.ErrSeveralJobs):
+		return err
 	case len(shelved) > 0, unnamed && job == "":
 		fmt.Fprintln(cmd.ErrOrStderr(), "raygo: no peer answers, so only this machine's files are found")
 	default:
