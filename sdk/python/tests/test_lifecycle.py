@@ -1,3 +1,4 @@
+import asyncio
 import contextlib
 import os
 import re
@@ -100,6 +101,13 @@ def test_the_error_of_a_task_has_only_the_users_frames_and_names_the_host():
         raygo.get(raygo.remote(lambda: 1 / 0).remote())
     assert [entry.path for entry in raised.traceback] == [Path(__file__)]
     assert f"host={os.uname().nodename})" in str(raised.value)
+
+    async def awaiting():
+        with pytest.raises(ZeroDivisionError) as raised:
+            await raygo.remote(lambda: 1 / 0).remote()
+        return [entry.path for entry in raised.traceback]
+
+    assert asyncio.run(awaiting()) == [Path(__file__)]
 
 
 @pytest.mark.linux("titles of processes")

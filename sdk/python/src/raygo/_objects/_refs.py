@@ -16,7 +16,7 @@ from raygo._objects._session import Completion, Entry, Session
 from raygo._protocol import _wire
 from raygo._protocol._connection import FORKED
 from raygo._protocol._ids import JobID, TaskID
-from raygo.exceptions import OufOfBandObjectRefSerializationException, RayTaskError
+from raygo.exceptions import OufOfBandObjectRefSerializationException, RayError, RayTaskError
 
 if TYPE_CHECKING:
     import asyncio
@@ -190,14 +190,18 @@ class ObjectRef(Generic[T]):
 
     def __await__(self) -> Generator[Any, None, T]:
         entry = self._entry
-        if entry.value is not None and entry.value[0] == _wire.INLINE:  # no other thread has to fetch it
-            yield  # other tasks get their turn, as at any await of a ref
-            return cast(T, entry.session.value_of(self))
-        future = self.as_future()
-        if entry.value is not None:
-            return (yield from future)
-        with entry.session.blocked():
-            return (yield from future)
+        try:
+            if entry.value is not None and entry.value[0] == _wire.INLINE:  # no other thread has to fetch it
+                yield  # other tasks get their turn, as at any await of a ref
+                return cast(T, entry.session.value_of(self))
+            future = self.as_future()
+            if entry.value is not None:
+                return (yield from future)
+            with entry.session.blocked():
+                return (yield from future)
+        except RayError as error:
+            error.__traceback__ = None  # as in `get`
+            raise
 
     def __hash__(self) -> int:
         return hash(self._entry.id)
