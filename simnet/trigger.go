@@ -31,8 +31,8 @@ type triggers struct {
 // KillWhenStarts kills a peer, as [Cluster.Kill] does, when a function next starts on it. The test fails if that has
 // not happened by its end. Computing takes no virtual time, so a kill after some delay may come after the job.
 //
-// function is the name that errors show, with or without its package. The kill waits for a start on one of peers or,
-// without any, on a peer that has had no driver. The call of the function loses its result.
+// function is the Go function's own name, with or without its package, also if its calls have the option Name. The kill
+// waits for a start on one of peers or, without any, on a peer that has had no driver. The call loses its result.
 func (c *Cluster) KillWhenStarts(function string, peers ...int) {
 	c.t.Helper()
 	for _, i := range peers {
