@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        lane: [go-lane, programs-lane, source-lane]
+        lane: [go-lane, programs-lane, python, source-lane]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
