@@ -104,9 +104,17 @@ func TestAStructIsCheckedInTheFirstCheckpointThatHasIt(t *testing.T) {
 
 func (*shop) restock(until <-chan struct{}) { <-until }
 
+// startRestocking starts several goroutines. Those of the previous test may end just now, and must not even the count.
+func startRestocking(t *testing.T) {
+	t.Helper()
+	for range 16 {
+		go new(shop).restock(t.Context().Done())
+	}
+}
+
 func TestWhatAnActorDoesToItsProcessIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*testing.T){
-		"a goroutine":               func(t *testing.T) { go new(shop).restock(t.Context().Done()) },
+		"a goroutine":               startRestocking,
 		"environment variable SHOP": func(t *testing.T) { t.Setenv("SHOP", "open") },
 		"working folder":            func(t *testing.T) { t.Chdir(t.TempDir()) },
 	} {
