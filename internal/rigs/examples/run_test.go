@@ -43,7 +43,7 @@ func build(t testing.TB, example string) (binary string) {
 }
 
 // execute runs a program, and returns its stdout and the CPU time of all its processes. It fails the
-// test if the program fails, and if it leaves a file or a process behind.
+// test if the program fails, and if it leaves a process behind, or a file other than its history.
 func execute(t testing.TB, binary string, args ...string) (stdout string, cpu time.Duration) {
 	t.Helper()
 	// Not t.TempDir: with the test's name in it, a socket's path grows too long.
@@ -67,6 +67,9 @@ func execute(t testing.TB, binary string, args ...string) (stdout string, cpu ti
 	if err := cmd.Run(); err != nil {
 		t.Fatalf("run %s: %v\nstdout:\n%s\nstderr:\n%s", cmd, err, &out, &logs)
 	}
+	data := filepath.Join(tmp, "raygo")
+	_ = os.RemoveAll(filepath.Join(data, "past"))
+	_ = os.Remove(data) // It stays if it has anything else, and is reported below.
 	if left, _ := filepath.Glob(filepath.Join(tmp, "*")); len(left) > 0 {
 		t.Errorf("the program left behind: %s", strings.Join(left, " "))
 	}
