@@ -70,16 +70,20 @@ func TestReduceInATaskReportsItsProgress(t *testing.T) {
 	ctx := p.Driver()
 	task := reduceWithin.Remote(ctx, 20) // three merges, and that of their results
 	defer raygo.Release(task)
-	for progress := ""; progress != "4/4"; time.Sleep(10 * time.Millisecond) {
+	// The test lists tasks, because a query for one fails until the peer has received the call.
+	eventually(t, "the task reports 4/4", func() bool {
 		var tasks ipc.Rows[ipc.TaskRow]
-		p.Ask(t, &ipc.Query{Op: ipc.QueryTask, ID: task.ID()[:40]}, &tasks)
+		p.Ask(t, &ipc.Query{Op: ipc.QueryTasks}, &tasks)
 		for _, row := range tasks.Rows {
-			progress = row.Progress
 			if row.ErrorType != "" {
 				t.Fatal(row.ErrorMessage)
 			}
+			if row.Progress == "4/4" {
+				return true
+			}
 		}
-	}
+		return false
+	})
 }
 
 func TestAProgressBarKeepsNoResultThatItHasCounted(t *testing.T) {
