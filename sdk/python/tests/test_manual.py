@@ -17,8 +17,11 @@ PAGES.remove(ROOT / "docs/cluster/places.md")  # it needs routers; .ci/routers r
 
 # What the Python of a page leaves to its reader, and what must hold after it.
 AROUND = {
-    "docs/learn/detached.md": ("", "assert raygo.get(raygo.ObjectRef(bytes.fromhex(object_id))) == 499999500000"),
-    "docs/learn/jobs.md": ("", "assert best == 0.01 and raygo.get(epoch.remote(0, 1)) is None"),
+    "docs/learn/jobs.md": (
+        "",
+        "assert best == 0.01 and raygo.get(epoch.remote(0, 1)) is None\n"
+        "assert raygo.get(raygo.ObjectRef(bytes.fromhex(object_id))) == 499999500000",
+    ),
     "docs/learn/python-clusters.md": (
         """
         import raygo
