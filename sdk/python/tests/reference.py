@@ -18,7 +18,10 @@ HEAD = f"""\
 
 The functions and classes of the package `raygo`, each under the first module that offers it. Start with
 [the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md). Only `help()` describes the
-names that are deprecated, do nothing or serve libraries."""
+names that are deprecated, do nothing or serve libraries.
+
+A signature omits a parameter's type if the text or the default value shows it, and omits `| None` if the default is
+`None`. A subclass without a signature has the parameters of its base, and `(...)` repeats the previous ones."""
 WIDTH = 120
 
 # These are for libraries, or deprecated, or do nothing. New programs do not use them, so the page leaves them out.
@@ -35,6 +38,23 @@ LEFT_OUT = (
     "raygo.util.debug.",
     "raygo.util.joblib.ray_backend.",
 )
+
+# Only raygo constructs these, so the parameters of their constructors are private.
+NOT_CONSTRUCTED = (
+    "ActorClass",
+    "ActorHandle",
+    "ActorMethod",
+    "ClassMethodNode",
+    "ClassNode",
+    "DynamicObjectRefGenerator",
+    "FunctionNode",
+    "InputAttributeNode",
+    "Node",
+    "ObjectRefGenerator",
+    "RemoteFunction",
+)
+UNINFORMATIVE = ("Any", "object", "None")
+LITERAL_TYPES = ("bool", "int", "float", "str")
 
 Named = dict[str, griffe.Object]
 
@@ -97,12 +117,34 @@ def docstring(thing: griffe.Object) -> str:
 def prose(thing: griffe.Object) -> str:
     """A docstring as Markdown: sections such as "Args:" become lists, and examples become blocks of code."""
 
-    def as_list(section: re.Match[str]) -> str:
-        items = re.sub(r"^    (\w[\w, ]*):", r"- `\1`:", section[2], flags=re.MULTILINE)
-        return section[1] + "\n" + re.sub(r"^ +", "  ", items, flags=re.MULTILINE)
+    def as_list(match: re.Match[str]) -> str:
+        items = re.sub(r"^    (\w[\w, ]*):", r"- `\1`:", match[2], flags=re.MULTILINE)
+        return match[1] + "\n" + re.sub(r"^ +", "  ", items, flags=re.MULTILINE)
 
     text = re.sub(r"^(\w.*:)((?:\n    .*)+)", as_list, docstring(thing), flags=re.MULTILINE)
     return re.sub(r"^>>> .*(\n.+)*", r"```pycon\n\g<0>\n```", text, flags=re.MULTILINE)
+
+
+def type_text(annotation: object) -> str:
+    """An annotation without the parts that say nothing, or "" if none is left."""
+    text = str(annotation).replace("builtins.", "")
+    text = re.sub(r"Unpack\[.*\]|(?<=\w)\[(\.\.\., |str, )?(Any|object)\]", "", text)
+    return "" if text in UNINFORMATIVE else text
+
+
+def parameter_text(parameter: griffe.Parameter, stars: str, text: str) -> str:
+    is_described = re.search(rf"`{parameter.name}`|^    (\w+, )*{parameter.name}[,:]", text, flags=re.MULTILINE)
+    annotation = "" if is_described else type_text(parameter.annotation)
+    default = str(parameter.default or "")
+    if stars or default.startswith("_key("):  # _key says how util.state decodes a field, and is no default
+        default = ""
+    if default == "None":
+        annotation = type_text(annotation.removesuffix(" | None"))
+    elif default and annotation in LITERAL_TYPES:
+        annotation = ""
+    if not annotation:
+        return f"{stars}{parameter.name}={default}".removesuffix("=")
+    return f"{stars}{parameter.name}: {annotation} = {default}".removesuffix(" = ")
 
 
 def parameters(function: griffe.Function) -> list[str]:
@@ -110,32 +152,41 @@ def parameters(function: griffe.Function) -> list[str]:
     stars = {kinds.var_positional: "*", kinds.var_keyword: "**"}
     is_bound = function.parent.is_class and "staticmethod" not in function.labels
     given = list(function.parameters)[int(is_bound) :]
+    text = docstring(function.parent if function.name == "__init__" else function)
     words = []
     for parameter in given:
         if parameter.kind is kinds.keyword_only and not any(word.startswith("*") for word in words):
             words.append("*")
-        word = stars.get(parameter.kind, "") + parameter.name
-        if parameter.annotation:
-            word += f": {parameter.annotation}"
-        is_wire_key = str(parameter.default).startswith("_key(")  # how util.state decodes a field, not its default
-        if parameter.default and parameter.kind not in stars and not is_wire_key:
-            word += f" = {parameter.default}"
-        words.append(word)
+        words.append(parameter_text(parameter, stars.get(parameter.kind, ""), text))
     positional = sum(parameter.kind is kinds.positional_only for parameter in given)
     if positional:
         words.insert(positional, "/")
     return words
 
 
-def signature(name: str, thing: griffe.Object) -> str:
+def constructor(cls: griffe.Class, homes: dict[str, str]) -> list[str]:
+    """The parameters of a class, unless they are private or those of a public base."""
+
+    def taken_by(each: griffe.Class) -> list[str]:
+        init = each.all_members.get("__init__")
+        return parameters(init) if init and init.is_function else []
+
+    is_inherited = any(taken_by(base) == taken_by(cls) for base in public_bases(cls, homes))
+    return [] if is_inherited or cls.name in NOT_CONSTRUCTED else taken_by(cls)
+
+
+def result(function: griffe.Function) -> str:
+    annotation = type_text(function.returns)
+    return f" -> {annotation}" if annotation else ""
+
+
+def signature(name: str, thing: griffe.Object, homes: dict[str, str]) -> str:
     if thing.is_attribute:
-        return f"{name}: {thing.annotation}"
+        return f"{name}: {type_text(thing.annotation)}".removesuffix(": ")
     if thing.is_class:
-        init = thing.all_members.get("__init__")
-        return f"class {name}({', '.join(parameters(init))})" if init and init.is_function else f"class {name}"
+        return f"{name}({', '.join(constructor(thing, homes))})".removesuffix("()")
     prefix = "async " if "async" in thing.labels else ""
-    result = f" -> {thing.returns}" if thing.returns else ""
-    return f"{prefix}{name}({', '.join(parameters(thing))}){result}"
+    return f"{prefix}{name}({', '.join(parameters(thing))}){result(thing)}"
 
 
 def wrap(text: str, indent: str) -> str:
@@ -147,64 +198,75 @@ def public_bases(cls: griffe.Class, homes: dict[str, str]) -> list[griffe.Class]
 
 
 def own_members(cls: griffe.Class, homes: dict[str, str]) -> Named:
-    """Those that the entry of no base has."""
-    bases = [base.path for base in public_bases(cls, homes)]
-    return {name: member for name, member in offered_by(cls).items() if member.parent.path not in bases}
+    """Those that the entry of no base describes."""
+    inherited = {
+        (name, docstring(member)) for base in public_bases(cls, homes) for name, member in offered_by(base).items()
+    }
+    return {
+        name: member
+        for name, member in offered_by(cls).items()
+        if (name, docstring(member)) not in inherited and not docstring(member).endswith("Deprecated.")
+    }
 
 
 def is_brief(thing: griffe.Object, homes: dict[str, str]) -> bool:
-    """Whether this is a class with only a name and one line of text, like most errors. It gets no section."""
-    if not thing.is_class or own_members(thing, homes):
-        return False
-    return "__init__" not in thing.all_members and "\n" not in docstring(thing)
+    """Whether one paragraph says all about it, so that it needs no section."""
+    return "\n\n" not in docstring(thing) and not (thing.is_class and own_members(thing, homes))
 
 
-def brief_entries(classes: list[griffe.Class], homes: dict[str, str]) -> str:
-    """A list, in which classes with the same base and text share an item."""
-    names: dict[tuple[str, str], list[str]] = {}
-    for cls in classes:
-        bases = public_bases(cls, homes)
-        base = f" (subclass of `{last_name(homes[bases[0].path])}`)" if bases else ""
-        names.setdefault((base, docstring(cls)), []).append(f"`{last_name(homes[cls.path])}`")
-    return "\n".join(wrap(f"- {', '.join(alike)}{base}: {text}", "  ") for (base, text), alike in names.items())
+def item(head: str, text: str) -> str:
+    first, *rest = text.split("\n\n", 1)
+    return "\n\n".join([wrap(f"- {head}: {first}", "  "), *(textwrap.indent(more, "  ") for more in rest)])
 
 
-def entry(path: str, thing: griffe.Object, homes: dict[str, str]) -> Iterator[str]:
+def items(things: Named, homes: dict[str, str]) -> str:
+    """A list. Things with the same text share an item, and a long list of parameters is not repeated."""
+    previous: list[str] = []
+    heads: dict[str, list[str]] = {}
+    for path, thing in things.items():
+        name = last_name(path)
+        head = f"`{signature(name, thing, homes)}`"
+        taken = parameters(thing) if thing.is_function else []
+        if len(taken) >= 4 and taken == previous:
+            head = f"`{name}(...){result(thing)}`"
+        previous = taken
+        heads.setdefault(prose(thing), []).append(head)
+    return "\n".join(item(", ".join(alike), text) for text, alike in heads.items())
+
+
+def base_name(thing: griffe.Object, homes: dict[str, str]) -> str:
+    """The name of its nearest public base, or "". It has its module if that is another one."""
+    bases = public_bases(thing, homes) if thing.is_class else []
+    module = homes[thing.path].rpartition(".")[0]
+    return homes[bases[0].path].removeprefix(f"{module}.") if bases else ""
+
+
+def section(path: str, thing: griffe.Object, homes: dict[str, str]) -> Iterator[str]:
     yield f"### {path}"
-    if thing.is_function or "__init__" in thing.all_members:
-        yield f"```py\n{wrap(signature(last_name(path), thing), '    ')}\n```"
+    if thing.is_function or constructor(thing, homes):
+        yield wrap(f"`{signature(last_name(path), thing, homes)}`", "")
     yield prose(thing)
-    if not thing.is_class:
-        return
-    for base in public_bases(thing, homes)[:1]:
-        home = homes[base.path]
-        yield f"A subclass of `{home}`." if is_brief(base, homes) else f"A subclass of {link(home)}."
-    for name, member in own_members(thing, homes).items():
-        if not docstring(member).endswith("Deprecated."):
-            yield member_entry(signature(name, member), member)
+    if base := base_name(thing, homes):
+        yield f"A subclass of `{base}`."
+    if thing.is_class and (members := own_members(thing, homes)):
+        if re.search(r"^(- |  ).*\Z", prose(thing), flags=re.MULTILINE) and not base:
+            yield "Members:"  # or Markdown would join the two lists
+        yield items(members, homes)
 
 
 def entries(things: Named, homes: dict[str, str]) -> Iterator[str]:
-    """The entries of one module. Functions that share a long list of parameters, as in util.state, show it once."""
-    brief = [thing for thing in things.values() if is_brief(thing, homes)]
-    if brief:
-        yield "Classes without a section:"
-        yield brief_entries(brief, homes)
-    alike: dict[tuple[str, ...], Named] = {}
+    """The entries of one module: lists of the brief ones, by their base, and then a section for each other."""
+    brief: dict[str, Named] = {}
+    for path, thing in things.items():
+        if is_brief(thing, homes):
+            brief.setdefault(base_name(thing, homes), {})[path] = thing
+    for base, group in sorted(brief.items()):
+        if base:
+            yield f"Subclasses of `{base}`:"
+        yield items(group, homes)
     for path, thing in things.items():
         if not is_brief(thing, homes):
-            is_long = thing.is_function and len(thing.parameters) >= 4
-            alike.setdefault(tuple(parameters(thing)) if is_long else (path,), {})[path] = thing
-    for (path, thing), *others in (group.items() for group in alike.values()):
-        yield from entry(path, thing, homes)
-        if others:
-            yield "Other functions with these parameters:"
-        for other_path, other in others:
-            yield member_entry(f"{last_name(other_path)}(...) -> {other.returns}", other)
-
-
-def member_entry(head: str, thing: griffe.Object) -> str:
-    return wrap(f"- `{head}`:", "  ") + "\n" + textwrap.indent(prose(thing), "  ")
+            yield from section(path, thing, homes)
 
 
 def last_name(path: str) -> str:

@@ -16,8 +16,6 @@ MODULES = [
 
 @pytest.mark.parametrize("name", MODULES)
 def test_the_examples_run(session, name):
-    if name == "raygo.experimental.locations" and settings.CURRENT == "detached":
-        pytest.skip("a detached job's put also has a replica")
     if name == "raygo.util.scheduling_strategies" and settings.CURRENT not in ("", "actor"):
         pytest.skip("its example needs a CPU at the caller's peer")
     result = doctest.testmod(pytest.importorskip(name), extraglobs={"raygo": raygo}, verbose=False)

@@ -1,16 +1,4 @@
-"""Actors: instances of a class that live in a process of their own, and whose methods are called like tasks.
-
->>> @raygo.remote
-... class Counter:
-...     def __init__(self, start):
-...         self.count = start
-...     def add(self, n):
-...         self.count += n
-...         return self.count
->>> counter = Counter.remote(10)
->>> raygo.get([counter.add.remote(1), counter.add.remote(2)])
-[11, 13]
-"""
+"""Actors: instances of a class that live in a process of their own, and whose methods are called like tasks."""
 
 from __future__ import annotations
 
@@ -211,7 +199,7 @@ class ActorClass(Generic[T]):
         max_concurrency: Calls that run at once: 1 by default, and more means threads. With an `async def` method the
             default is 1000, and all run in one event loop.
         concurrency_groups: Further limits by name, as in {"io": 2}. `method` assigns them. Only for `remote`.
-        allow_out_of_order_execution: A call need not wait for its caller's earlier ones, whose arguments may be late.
+        allow_out_of_order_execution: A call need not wait for the arguments of its caller's earlier calls.
         max_restarts: Restarts after the actor's process dies; 0 by default, -1 for no limit.
         checkpoint: True to save the instance with every call, or the seconds between saves. The actor then restarts
             with its state, for ever unless `max_restarts` is given, and interrupted calls are sent again.
@@ -225,18 +213,14 @@ class ActorClass(Generic[T]):
     - After `@ray.remote`, a class `Counter` still works in `isinstance` and for class variables. But it is no
       longer a class: write `super()` without arguments, and derive from `Counter.__ray_actor_class__`.
     - mypy checks the calls of methods that have `@ray.method`, if the actor's class is made as
-      `ray.remote(Counter)`: it ignores what a decorator makes of a class. Annotate handles as
+      `ray.remote(Counter)`: it ignores class decorators. Annotate handles as
       `raygo.actor.ActorProxy[Counter]`.
-    - After `exit_actor`, calls that run in other threads get 30 s to finish, and those in coroutines 5 s. All
-      others fail at once.
     - `_actor_generator_backpressure_num_objects` limits each of the actor's generators on its own.
     - With `local_mode`, actors still run in processes of their own.
     - An actor that names no resource can enter a placement group's bundle that has no CPU.
     - An actor that waits without a timeout for a call that the same thread would have to run gets a `RuntimeError`.
-    - To keep the order of calls, one with a large argument holds back its caller's next one until the argument has
-      reached the actor's peer. The next call's arguments are sent while the first runs.
-    - A task that waits in `get` lends its CPU, and a new actor may start on it. If actors then hold so many CPUs
-      that the task could never get its own back, the task continues without a CPU.
+    - A call with a large argument delays its caller's next call until the argument has reached the actor's peer.
+    - If new actors take the CPU that a task has released in `get`, the task continues without a CPU.
     """
 
     def __init__(self, cls: type[T], options: Mapping[str, Any] | None = None) -> None:
@@ -385,7 +369,7 @@ def method(function: Any = None, /, *, read_only: bool = False, **options: Any) 
         timeout: Seconds from the call until `get` raises TaskTimeoutError. The call is cancelled then.
         name: The call's name in logs and lists. Only for `options`.
         enable_task_events: False keeps the calls out of lists and timelines.
-        allow_changed_items: True lets a generator yield other items when it runs again. By default that fails it.
+        allow_changed_items: True lets a generator yield other items when it runs again. By default it fails.
         _generator_backpressure_num_objects: How many items a generator may run ahead; by default there is no limit.
     """
 
@@ -438,16 +422,14 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
 def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = (), drop: Iterable[str] = ()) -> ActorHandle[Any]:
     """Restart an actor that has checkpoints on a class of this program, and return a handle with its methods.
 
-    The actor finishes its running calls and saves its state, and the new class loads that without running `__init__`.
-    Other calls wait meanwhile, and none is lost or repeated. The actor gets this program's modules and the
-    `runtime_env` of `actor_class`. It keeps its name, its handles and its other options.
+    The new class loads the saved state without running `__init__`. The actor gets this program's modules and the
+    `runtime_env` of `actor_class`, and keeps its name, its handles and its other options.
 
-    The upgrade carries the instance, and finds its classes by name. It is refused if the state has anything else that
-    belongs to the old code, such as a lambda or a changed global, unless that is named as the refusal names it. What
-    `keep` names stays as it was saved. A variable that `drop` names gets the new code's value, and a field is deleted.
+    The upgrade is refused if the state contains old code, such as a lambda or a changed global. Pass the names from
+    that error to `keep`, which leaves them as saved, or to `drop`, which resets a variable and deletes a field.
 
-    Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then goes
-    on with its old code.
+    Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then
+    continues with its old code.
     """
     if not isinstance(actor, ActorHandle):
         raise TypeError(f"upgrade() takes an actor's handle, got {type(actor).__name__}: get_actor(name) finds one")

@@ -56,7 +56,7 @@ class Node(_peer.PrivatePeer):
 class Cluster:
     """Peers on loopback. They end with shutdown, with a with block, or with this process.
 
-    The first is called the head, but only because programs connect to it: $RAYGO_ADDRESS names it
+    Programs connect to the first peer, called the head, which $RAYGO_ADDRESS names
     while the cluster runs. initialize_head starts it with head_node_args, and connect calls init.
 
     >>> with Cluster() as cluster:
@@ -108,7 +108,7 @@ class Cluster:
 
     @property
     def global_state(self) -> SimpleNamespace:
-        """global_state.node_table() is raygo.nodes(), under the name that Ray's Cluster has for it."""
+        """global_state.node_table() is raygo.nodes()."""
         return SimpleNamespace(node_table=raygo.nodes)
 
     def connect(self, namespace: str | None = None) -> None:

@@ -24,15 +24,6 @@ class RayTaskError(RayError):
     The error that `get` raises is also an instance of the class that the task raised. `cause` is
     the task's own exception, and the text shows the task's traceback.
 
-    >>> @raygo.remote
-    ... def parse(text):
-    ...     return int(text)
-    >>> try:
-    ...     raygo.get(parse.remote("x"))
-    ... except ValueError as error:
-    ...     print(error.cause)
-    invalid literal for int() with base 10: 'x'
-
     Some exceptions arrive changed:
 
     - A field that cannot be pickled becomes a placeholder that prints like it.
@@ -41,7 +32,7 @@ class RayTaskError(RayError):
     - A field named `cause` is `error.cause.cause`.
     - A class that the caller cannot import becomes an `UnserializableException` with the nearest base class that it
       can.
-    - `StopIteration` becomes a `RuntimeError`, so that no loop takes it for its end.
+    - `StopIteration` becomes a `RuntimeError`, so that it cannot end the caller's loop.
     - `KeyboardInterrupt` becomes a `TaskCancelledError`, and `SystemExit` a `WorkerCrashedError` after the retries.
 
     A detached job does not print the error of a task whose ref was dropped before it failed.
@@ -72,8 +63,7 @@ class RayTaskError(RayError):
     def as_instanceof_cause(self) -> RayTaskError:
         """Return this error as an instance of its cause's class too, or of the nearest base that can be subclassed.
 
-        Exceptions that would silently end the caller's program or loop are excluded: SystemExit and
-        KeyboardInterrupt stay a plain RayTaskError, and StopIteration becomes a RuntimeError.
+        SystemExit and KeyboardInterrupt stay a plain RayTaskError.
         """
         return self if isinstance(self, type(self.cause)) else _combined(self, self.__str__)
 
@@ -298,7 +288,7 @@ class RayActorError(RayError):
 
 
 class ActorDiedError(RayActorError):
-    """The actor is dead for good. The text says why."""
+    """The actor is permanently dead. The message says why."""
 
 
 class ActorUnschedulableError(ActorDiedError):
@@ -309,7 +299,7 @@ class ActorUnschedulableError(ActorDiedError):
 
 
 class ActorUnavailableError(RayActorError):
-    """The actor restarts. A later call may succeed."""
+    """The actor is restarting. A later call may succeed."""
 
 
 class ActorAlreadyExistsError(ValueError, RayError):

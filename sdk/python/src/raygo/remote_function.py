@@ -93,12 +93,7 @@ class RemoteFunction(Generic[Handle]):
         return handle
 
     def options(self, **options: Unpack[_options.Options]) -> RemoteFunction[Any]:
-        """Return the same function with some options changed. `raygo.remote` lists them.
-
-        >>> quotient, rest = raygo.remote(divmod).options(num_returns=2).remote(7, 2)
-        >>> raygo.get(rest)
-        1
-        """
+        """Return the same function with some options changed. `raygo.remote` lists them."""
         # Programs call this for every task, so the last answer is kept if nothing in it can change.
         key = [(name, type(value), value) for name, value in options.items()]
         last = self._variant
@@ -247,7 +242,7 @@ def remote(function: Any = None, /, **options: Any) -> Any:
         fallback_strategy: A list of {"label_selector": ...} to try if no peer meets the first.
         accelerator_type: The value that the peer's label ray.io/accelerator-type must have.
         runtime_env: Variables, files and packages of its worker: see `raygo.runtime_env`.
-        allow_changed_items: True lets a generator yield other items when it runs again. By default that fails it.
+        allow_changed_items: True lets a generator yield other items when it runs again. By default it fails.
         _generator_backpressure_num_objects: How many items a generator may run ahead; -1 for no limit.
 
     Raises:

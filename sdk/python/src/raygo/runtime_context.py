@@ -293,14 +293,7 @@ class RuntimeContext:
 
 
 def get_runtime_context() -> RuntimeContext:
-    """Return the context of this driver or task.
-
-    >>> @raygo.remote(name="probe")
-    ... def whoami():
-    ...     return raygo.get_runtime_context().get_task_name()
-    >>> raygo.get(whoami.remote())
-    'probe'
-    """
+    """Return the context of this driver or task."""
     if not is_initialized():
         _session.current()
     return RuntimeContext()

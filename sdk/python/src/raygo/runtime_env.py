@@ -12,17 +12,18 @@ __all__ = ["RuntimeEnv", "RuntimeEnvConfig"]
 
 
 class RuntimeEnv(dict[str, Any]):
-    """A ``runtime_env`` that is checked when it is made. A plain dict does as well.
+    """A ``runtime_env`` that is checked when it is made. A plain dict works too.
 
-    In `env_vars`, an unset ``${NAME}`` becomes empty, and an unset ``$NAME`` stays as written. Besides `excludes`,
-    `.rayignore` files count, and `.gitignore` files unless `RAY_RUNTIME_ENV_IGNORE_GITIGNORE=1`. `.git`, `.venv`
+    In `env_vars`, an unset ``${NAME}`` becomes empty, and an unset ``$NAME`` stays as written. Uploads obey
+    `.rayignore` files, and `.gitignore` files unless `RAY_RUNTIME_ENV_IGNORE_GITIGNORE=1`. `.git`, `.venv`
     and `venv` are not uploaded. Next to "packages" you may set `pip_install_options` and `pip_version`, or
     `uv_pip_install_options` and `uv_version`. A `py_executable` must start the driver's version of Python.
 
     `conda` uses `$CONDA_EXE`, `$MAMBA_EXE`, or the first of `conda`, `mamba` and `micromamba` on the worker's
     `PATH`. Tasks must be allowed to read the tool and the environment. The environment needs the driver's version
-    of Python, but not raygo. One that a peer makes gets that version, and goes when the job ends: name an existing
-    one to start faster. `conda` replaces an inherited `pip`, `uv` or `py_executable`, and cannot be used with them.
+    of Python, but not raygo. One that a peer creates gets that version, and is deleted when the job ends, so an
+    existing one starts faster. `conda` replaces an inherited `pip`, `uv` or `py_executable`, and cannot be used with
+    them.
 
     Fields:
         env_vars: variables of the workers. ``${NAME}`` in a value stands for the worker's own.
@@ -40,9 +41,6 @@ class RuntimeEnv(dict[str, Any]):
 
     Raises:
         ValueError, TypeError: a field is unknown, or its value has the wrong type.
-
-    >>> RuntimeEnv(pip=["requests==2.32.3"]).to_dict()
-    {'pip': ['requests==2.32.3']}
     """
 
     def __init__(self, **fields: Any) -> None:

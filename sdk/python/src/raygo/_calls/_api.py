@@ -25,18 +25,14 @@ _MAX_REPLICAS = 1024
 def put(value: T, *, replicas: int = 1, _owner: object = None, _tensor_transport: None = None) -> ObjectRef[T]:
     """Store a value once, so that any number of tasks can read it.
 
-    A value that was put cannot be computed again. With `replicas`, a large one is copied in the
-    background until so many peers hold it, and again when one of them dies. Values of up to
-    100 KiB outlast a lost peer anyway. `_owner` has no effect: a value outlives the process that put it.
+    A value that was put cannot be computed again. With `replicas`, a value over 100 KiB is copied in the
+    background until that many peers hold it, and again when one of them dies. `_owner` has no effect.
 
     Raises TypeError if the value is a ref or cannot be pickled, and ObjectStoreFullError or
     OutOfDiskError if there is no space for it.
 
-    >>> raygo.get(raygo.put({"a": 1}))
-    {'a': 1}
-
     A slice of an Arrow table is sent with only its rows, but with whole dictionaries, unions and string views. A
-    sparse matrix that scipy would still sort is copied. A writable `numpy.memmap` arrives as a read-only copy,
+    sparse matrix with unsorted indices is copied. A writable `numpy.memmap` arrives as a read-only copy,
     except through joblib: to write to the file, pass its path.
     """
     if isinstance(value, ObjectRef):
@@ -63,13 +59,10 @@ def get(object_refs: Any, *, timeout: float | None = None) -> Any:
     """Wait for the value of a ref, or for the values of a list of refs.
 
     Arrays in a value are read-only, and large ones are not copied: they point into the object
-    store. A task that waits here lends its CPU to other tasks.
+    store. A task that waits here releases its CPU.
 
     Raises the error of a task that failed, without waiting for the others, or GetTimeoutError
     after `timeout` seconds.
-
-    >>> raygo.get([raygo.put(1), raygo.put(2)], timeout=10)
-    [1, 2]
     """
     if timeout is not None:
         _check_timeout(timeout)
@@ -172,10 +165,6 @@ def wait(
     With `fetch_local`, a large value is brought to this machine, and is ready once it is here.
 
     Raises ValueError if a ref is there twice, or if there are fewer than `num_returns`.
-
-    >>> ready, rest = raygo.wait([raygo.put(n) for n in range(3)], num_returns=2)
-    >>> raygo.get(ready), len(rest)
-    ([0, 1], 1)
     """
     session = _session.active() or _begin(ray_waitables)
     if not session.detached:
@@ -330,18 +319,10 @@ def cancel(
     retried, and `get` raises TaskCancelledError. A task that has finished keeps its result.
 
     A call of an actor is dropped if it has not begun. An async method gets asyncio's cancellation; any other
-    runs on, and can ask `get_runtime_context().is_canceled()`.
+    continues, and can check `get_runtime_context().is_canceled()`.
 
-    >>> import time
-    >>> ref = raygo.remote(time.sleep).remote(3600)
-    >>> raygo.cancel(ref)
-    >>> type(ref.future().exception()).__name__
-    'TaskCancelledError'
-
-    Subprocesses that the cancelled task has started get SIGINT, and SIGKILL two seconds later. Those of earlier
-    tasks in the same worker are spared. So are those that the task starts after the cancel, to clean up or in its
-    threads: `force=True` ends these too. An import is allowed to finish first, since a half-imported package would
-    fail later tasks. After five seconds the worker is replaced.
+    Subprocesses that the task started before the cancel get SIGINT, and SIGKILL two seconds later. `force=True` ends
+    later ones too. A running import gets five seconds to finish, and then the worker is replaced.
     """
     _session.check_may_begin()
     if not isinstance(ray_waitable, (ObjectRef, ObjectRefGenerator)):

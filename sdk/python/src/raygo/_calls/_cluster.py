@@ -129,11 +129,7 @@ def selector_of(resource: str) -> dict[str, str] | None:
 
 
 def nodes() -> list[dict[str, Any]]:
-    """List the peers: NodeID, Alive, NodeManagerAddress, NodeManagerHostname, NodeName, Resources, Labels.
-
-    >>> raygo.nodes()[0]["Alive"]
-    True
-    """
+    """List the peers: NodeID, Alive, NodeManagerAddress, NodeManagerHostname, NodeName, Resources, Labels."""
     rows = _rows()
     owner = head(rows)
     return [
@@ -188,11 +184,7 @@ def _sum(which: int) -> dict[str, float]:
 
 
 def cluster_resources() -> dict[str, float]:
-    """Return the total resources of all live peers. "memory" and "object_store_memory" are bytes.
-
-    >>> raygo.cluster_resources()["CPU"] >= raygo.available_resources().get("CPU", 0)
-    True
-    """
+    """Return the total resources of all live peers. "memory" and "object_store_memory" are bytes."""
     return _sum(_TOTAL)
 
 

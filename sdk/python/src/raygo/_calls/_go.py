@@ -19,9 +19,6 @@ def go(name: str, /, **options: Unpack[_options.Options]) -> GoFunction:
 
     `init(runtime_env={"go": PATH})` names the program. The options are those of `remote`; of a
     runtime_env only env_vars count. If there is no such function, `get` raises RuntimeEnvSetupError.
-
-    >>> raygo.go("main.Resize", num_cpus=2)
-    <Go function main.Resize>
     """
     return GoFunction(name, options)
 

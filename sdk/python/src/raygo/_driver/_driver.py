@@ -361,9 +361,6 @@ def init(
 ) -> RayContext:
     """Connect to a peer and start a job. The first call, `put` or `get` does this automatically, with defaults.
 
-    >>> raygo.init(ignore_reinit_error=True)["address"].startswith("unix://")
-    True
-
     If the peer dies, unfinished calls fail with NodeDiedError. The next call begins a new job.
 
     Args:
@@ -374,7 +371,7 @@ def init(
             $RAY_AUTH_TOKEN or $RAY_AUTH_TOKEN_PATH is set: the result's "gcs_address" then says where.
             The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a
             private one.
-            With the default or "auto", a line on stderr says which it is, unless RAYGO_HINTS=off.
+            With the default or "auto", a line on stderr names the peer, unless RAYGO_HINTS=off.
         num_cpus, num_gpus, resources, labels: What a private peer offers; by default what the
             machine has. Giving one of these or of the next two asks for a private peer, unless
             $RAYGO_ADDRESS is set.

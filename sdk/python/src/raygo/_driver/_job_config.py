@@ -42,7 +42,7 @@ class JobConfig:
 
     @classmethod
     def from_json(cls, fields: Mapping[str, Any]) -> JobConfig:
-        """Make one of a dict of the constructor's keywords."""
+        """Create an instance from a dict of the constructor's keywords."""
         return cls(**fields)
 
     def set_metadata(self, key: str, value: str) -> None:

@@ -38,7 +38,7 @@ def draw(report: str) -> bool:
 
 
 def safe_print(*args: Any, **kwargs: Any) -> None:
-    """print that does not tear the bars."""
+    """Print without disturbing the progress bars."""
     if not _bars:
         return print(*args, **kwargs)
     from tqdm.auto import tqdm as Bar

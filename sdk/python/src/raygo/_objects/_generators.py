@@ -21,23 +21,11 @@ T = TypeVar("T", covariant=True)
 class ObjectRefGenerator(Generic[T]):
     """Gives a ref for each item of a task, while the task runs. Use it with `for` or `async for`.
 
-    If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB
-    ahead, and is stopped when this object is collected. Neither applies to an actor's method. It goes further only
-    while other work waits for what it holds, such as a GPU.
+    If the task fails, one last ref holds the error. The task pauses when it is 64 items or 16 MiB ahead, and is
+    stopped when this object is collected. Neither applies to an actor's method.
 
-    >>> @raygo.remote
-    ... def count(n):
-    ...     yield from range(n)
-    >>> [raygo.get(ref) for ref in count.remote(3)]
-    [0, 1, 2]
-
-    If you set `_generator_backpressure_num_objects`, a paused generator lends its CPU to ordinary tasks, but not to
-    the job's other generators. With one CPU and two such generators, the second starts only when the first has
-    ended. So read them in the order of their calls, or with `wait`.
-
-    Such a generator runs to its end without a reader in two cases, which would otherwise hang: the ref from
-    `completed()` is passed on, or the reader waits for that ref in a `get` without a timeout. Merely calling
-    `completed()` changes nothing.
+    If you set `_generator_backpressure_num_objects`, a paused generator does not release its CPU to the job's other
+    generators. So read such generators in the order of their calls, or with `wait`.
 
     A function that *returns* a generator fails with a `TypeError`, also in an `Executor` or a `Pool`: return a
     list. If a generator yields more than its `num_returns`, you get a warning, or an error if that is 1.
@@ -132,8 +120,8 @@ class ObjectRefGenerator(Generic[T]):
     def completed(self) -> ObjectRef[None]:
         """Return a ref that is ready when the task has ended, and has its error if it failed.
 
-        A limit that the program has set stays in force, unless the ref is passed on, or the consumer itself waits
-        for it in a `get` without a timeout. Any wait for the ref lifts the default limit.
+        Any wait for the ref lifts the default backpressure limit. A limit that you have set is lifted only if the ref
+        is passed on, or if the consumer waits for it in a `get` without a timeout.
         """
         self._call.read = True
         session, id = self._session, self._task + _wire.COMPLETED

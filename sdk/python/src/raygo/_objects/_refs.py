@@ -61,12 +61,7 @@ class ObjectRef(Generic[T]):
     """A reference to a task's result or to a value from `put`. The value is kept while any ref to it exists.
 
     A ref that is an argument of a call arrives as its value. A ref inside a value arrives as a ref.
-
-    >>> import asyncio
-    >>> async def main():
-    ...     return await raygo.put(7)
-    >>> asyncio.run(main())
-    7
+    `await ref` gives the value too.
     """
 
     __slots__ = ("__weakref__", "_entry")
@@ -120,7 +115,7 @@ class ObjectRef(Generic[T]):
         return self._entry.id == _NIL
 
     def call_site(self) -> str:
-        """Return "", as Ray does by default: the line that made a ref is not recorded."""
+        """Return "", as Ray does by default."""
         return ""
 
     def task_id(self) -> TaskID:
@@ -134,10 +129,7 @@ class ObjectRef(Generic[T]):
     def future(self) -> Future[T]:
         """Return a `concurrent.futures.Future` of the value. Cancelling it leaves the task running.
 
-        A task that waits for it lends its CPU, as in `get`.
-
-        >>> raygo.put("done").future().result()
-        'done'
+        A task that waits for it releases its CPU, as in `get`.
         """
         return self._entry.session.future(self)
 

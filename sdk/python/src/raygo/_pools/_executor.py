@@ -165,16 +165,12 @@ class _Call:
 class Executor(concurrent.futures.Executor):
     """A concurrent.futures.Executor that runs each call as a task.
 
-    >>> with Executor() as executor:
-    ...     list(executor.map(lambda x: x * x, range(4)))
-    [0, 1, 4, 9]
-
     Lambdas and closures work. A positional argument that is an ObjectRef arrives as its value.
-    Arrays arrive read-only. A call whose worker dies is run again, as any task is.
+    Arrays arrive read-only. A call whose worker dies is retried.
 
     - An error has its own class and text, and is a `RayTaskError` too. Its `__cause__` shows the remote traceback.
     - A call can be cancelled until it starts. An error or Ctrl-C that leaves a `with` block cancels all such calls.
-    - A process that was idle for long is replaced, and the initializer runs again.
+    - A process that was idle for a long time is replaced, and the initializer runs again.
     - Locks and queues of `multiprocessing` cannot be shared with calls.
 
     Args:

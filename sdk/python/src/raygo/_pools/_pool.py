@@ -158,10 +158,6 @@ class IMapIterator(Iterator[T]):
 class Pool:
     """multiprocessing.Pool, with processes all over the cluster.
 
-    >>> with Pool(2) as pool:
-    ...     pool.starmap(pow, [(2, 3), (3, 2)])
-    [8, 9]
-
     Args:
         processes: the maximum number of concurrent calls; by default one per CPU.
         initializer: called with initargs in each process. Its error is raised here.

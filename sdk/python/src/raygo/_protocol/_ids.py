@@ -83,7 +83,7 @@ class WorkerID(UniqueID):
 
 
 class NodeID(UniqueID):
-    """The ID of a peer. It is text in base 58, which `hex` returns, and its bytes are those of the text."""
+    """The ID of a peer. It is text in base 58, which `hex` returns."""
 
     _SIZE = 52
 
@@ -103,7 +103,7 @@ class NodeID(UniqueID):
 
 
 class ActorID(UniqueID):
-    """The ID of an actor. It equals the ID of the task that creates it."""
+    """The ID of an actor."""
 
     _SIZE = _wire.TASK_ID
 
@@ -114,18 +114,18 @@ class ActorID(UniqueID):
 
 
 class PlacementGroupID(UniqueID):
-    """The ID of a placement group. It equals the ID of the call that creates it."""
+    """The ID of a placement group."""
 
     _SIZE = _wire.TASK_ID
 
 
 class ActorClassID(UniqueID):
-    """Exists for compatibility only: raygo identifies a class by the hash of its pickle."""
+    """Exists for compatibility only."""
 
 
 class FunctionID(UniqueID):
-    """Exists for compatibility only: raygo identifies a function by the hash of its pickle."""
+    """Exists for compatibility only."""
 
 
 class ClusterID(UniqueID):
-    """Exists for compatibility only: raygo identifies a cluster by its key."""
+    """Exists for compatibility only."""

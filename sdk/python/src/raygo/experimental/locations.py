@@ -24,10 +24,6 @@ def get_object_locations(obj_refs: Sequence[ObjectRef[Any]], timeout_ms: int = -
     that owns the job. One that is not there yet has no peers, and the size None.
 
     Raises RuntimeError without a job, and GetTimeoutError if the peers take longer than `timeout_ms` to answer.
-
-    >>> ref = raygo.put(bytes(1 << 20))
-    >>> get_object_locations([ref])[ref]["node_ids"] == [raygo.get_runtime_context().get_node_id()]
-    True
     """
     session = _session.active()
     if session is None:
@@ -63,7 +59,7 @@ def get_object_locations(obj_refs: Sequence[ObjectRef[Any]], timeout_ms: int = -
 
 
 def get_local_object_locations(obj_refs: Sequence[ObjectRef[Any]]) -> Locations:
-    """The same as `get_object_locations`, since only the peer that owns the job keeps track of copies."""
+    """The same as `get_object_locations`."""
     return get_object_locations(obj_refs)
 
 

@@ -1,7 +1,6 @@
 """Progress bars inside tasks, drawn by the driver in its terminal or notebook.
 
-A task prints the state of its bar as a marked line. The driver takes such lines out of the output
-of tasks and hands them to tqdm, which only the driver needs to have.
+Only the driver needs the package tqdm.
 """
 
 from __future__ import annotations
@@ -22,11 +21,7 @@ T = TypeVar("T")
 
 
 class tqdm(Generic[T]):
-    """tqdm's bar, for a task or the driver. It reports every flush_interval_s seconds at most.
-
-    >>> sum(tqdm(range(4), desc="adding"))
-    6
-    """
+    """tqdm's bar, for a task or the driver. It reports every flush_interval_s seconds at most."""
 
     def __init__(
         self,
@@ -44,7 +39,7 @@ class tqdm(Generic[T]):
         self.refresh()
 
     def update(self, n: float = 1) -> None:
-        """Counts n more."""
+        """Advances the bar by n."""
         self.n += n
         if time.monotonic() >= self._due:
             self.refresh()

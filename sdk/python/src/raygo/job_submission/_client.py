@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class JobSubmissionClient:
-    """Submits command lines as jobs, and looks after them.
+    """Submits command lines as jobs, and manages them.
 
     `address` is one that `init` takes, or the URL of a server: see docs/learn/http.md. `metadata` is added to
     that of each job. The methods raise RuntimeError for a job that the cluster does not know.

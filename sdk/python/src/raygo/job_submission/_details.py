@@ -94,7 +94,7 @@ class JobDetails:
         exclude_defaults: bool = False,
         **_: object,
     ) -> builtins.dict[str, Any]:
-        """Return the fields. Every default is None, and pydantic's other keywords change nothing for such fields."""
+        """Return the fields, as pydantic does."""
         fields = dataclasses.asdict(self)
         wanted = set(fields if include is None else include).difference(exclude or ())
         if exclude_none or exclude_unset or exclude_defaults:

@@ -22,14 +22,6 @@ class ActorPool:
 
     An actor leaves the pool when a call fails by its death. The last one stays until another is pushed, so that the
     remaining values fail with the cause.
-
-    >>> @raygo.remote
-    ... class Doubler:
-    ...     def double(self, n):
-    ...         return 2 * n
-    >>> pool = ActorPool([Doubler.remote(), Doubler.remote()])
-    >>> list(pool.map(lambda actor, n: actor.double.remote(n), [1, 2, 3]))
-    [2, 4, 6]
     """
 
     # The actor that died last, or None. If it is still in the pool, `push` removes it.

@@ -107,9 +107,6 @@ def ray_dask_get(
 ) -> Any:
     """Computes keys of a graph. Pass it to dask as scheduler=.
 
-    >>> dask.delayed(sum)([dask.delayed(abs)(-i) for i in range(4)]).compute(scheduler=ray_dask_get)
-    6
-
     Values between nodes stay in the cluster and are freed after their last use. ray_remote_args
     are options of raygo.remote for every node, and `dask.annotate(ray_remote_args=...)` sets them
     for some. dask keeps those annotations only with optimize_graph=False. Its own callbacks are not called.
@@ -247,5 +244,5 @@ def enable_dask_on_ray(shuffle: str | None = "tasks", use_shuffle_optimization: 
 
 
 def disable_dask_on_ray() -> Any:
-    """Gives dask its own default scheduler back."""
+    """Restores dask's own default scheduler."""
     return dask.config.set({"scheduler": None, "dataframe.shuffle.method": None})

@@ -13,11 +13,7 @@ _periodic = False
 
 
 def log_once(key: Hashable) -> bool:
-    """Return whether this is the first call with this key in this process.
-
-    >>> log_once("slow disk"), log_once("slow disk")
-    (True, False)
-    """
+    """Return whether this is the first call with this key in this process."""
     now = time.monotonic()
     due = key not in _logged or (_periodic and now - _logged[key] > _PERIOD)
     if _disabled or not due:
@@ -34,12 +30,12 @@ def reset_log_once(key: Hashable = None) -> None:
 
 
 def disable_log_once_globally() -> None:
-    """Make `log_once` always say no."""
+    """Make `log_once` always return False."""
     global _disabled
     _disabled = True
 
 
 def enable_periodic_logging() -> None:
-    """Make `log_once` say yes again once a minute."""
+    """Make `log_once` return True again once a minute."""
     global _periodic
     _periodic = True

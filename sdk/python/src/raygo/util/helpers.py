@@ -22,9 +22,6 @@ def as_completed(
     """Yields the values of refs as their tasks end, or with yield_obj_refs the refs.
 
     It waits for chunk_size of them at a time. Other keywords go to raygo.wait.
-
-    >>> sorted(as_completed([raygo.put(2), raygo.put(1)]))
-    [1, 2]
     """
     return _completed(iter(refs), None, chunk_size, yield_obj_refs, kwargs)
 
@@ -41,9 +38,6 @@ def map_unordered(
     """Calls the remote function fn on each item, and yields as as_completed does.
 
     At most backpressure_size calls are in flight (None: all), so items may be endless.
-
-    >>> sorted(map_unordered(raygo.remote(lambda x: x * x), range(4)))
-    [0, 1, 4, 9]
     """
     if backpressure_size is not None and backpressure_size < 1:
         raise ValueError(f"backpressure_size is {backpressure_size}: it must be at least 1, or None")
@@ -65,11 +59,7 @@ def _completed(
 
 
 def progress(refs: Iterable[raygo.ObjectRef[T]], **bar: Any) -> list[T]:
-    """raygo.get with a progress bar, in a terminal or a notebook. Keywords go to tqdm.
-
-    >>> progress([raygo.put(1), raygo.put(2)], desc="loading")
-    [1, 2]
-    """
+    """raygo.get with a progress bar, in a terminal or a notebook. Keywords go to tqdm."""
     from tqdm.auto import tqdm
 
     refs = list(refs)
@@ -95,5 +85,5 @@ def _address_of(peer: str, second: int) -> str:
 
 
 def get_node_instance_id() -> str:
-    """$RAY_CLOUD_INSTANCE_ID, which whoever started the machine may have set."""
+    """The value of $RAY_CLOUD_INSTANCE_ID."""
     return os.environ.get("RAY_CLOUD_INSTANCE_ID", "")

@@ -21,9 +21,9 @@ class PoolTaskError(Exception):
 
 
 class Pool(_pool.Pool):
-    """raygo.Pool with the three ways in which Ray's differs from the standard library's.
+    """A raygo.Pool that behaves like Ray's.
 
-    Its processes are started before it returns, map deals chunks to them in turn, and imap yields
+    Its processes are started before it returns, map assigns chunks to them in turn, and imap yields
     a PoolTaskError where an item raised. ray_address is the address for init, and ray_remote_args
     are options of raygo.remote.
     """

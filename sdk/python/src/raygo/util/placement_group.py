@@ -43,13 +43,11 @@ def placement_group(
     - A group has at most 10,000 bundles. A job has at most 65,536 groups, and uses at most 1,024 of other jobs.
     - A group cannot be resized.
     - Lists keep the last 1,000 removed groups of each running job.
-    - With an index of -1, bundles with the fewest kinds of resources are tried first. So an actor without a GPU
-      leaves a bundle that has one to others.
-    - If an actor calls `ready()`, and is killed or crashes for good while the group waits, that ref fails with
+    - With an index of -1, bundles with the fewest kinds of resources are tried first.
+    - If an actor calls `ready()`, and dies permanently while the group waits, that ref fails with
       `OwnerDiedError`. The group stays.
-    - A job that uses another job's group asks about it once a second or so, and learns of a repair or a removal
-      that much later. Its tasks in a removed bundle are killed at once, and fail as crashed if they have no retry
-      left. To another user's job, a group looks removed.
+    - Another job that uses a group learns of a repair or a removal about a second late. Its tasks in a removed
+      bundle fail as crashed if they have no retry left. To another user's job, a group looks removed.
 
     `cluster_resources()` and `available_resources()` have each reserved resource as `CPU_group_INDEX_ID`, and its
     sum as `CPU_group_ID`. These names cannot be asked for as resources.
@@ -89,7 +87,7 @@ def _among_peers(strategy: str | None, topology: dict[str, str] | None) -> str:
 
 
 def remove_placement_group(placement_group: PlacementGroup) -> None:
-    """Give a group's bundles back, and kill what runs in them."""
+    """Release a group's bundles, and kill what runs in them."""
     _groups.get(_groups.ask({_groups.OP: _groups.REMOVE}, placement_group.id.binary()))
 
 

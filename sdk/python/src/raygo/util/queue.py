@@ -1,8 +1,4 @@
-"""A queue that tasks and actors share. An actor holds its items.
-
-A call that has had to wait takes and adds nothing: it only tells its caller to ask again. So no item goes to a
-caller that has died or given up meanwhile.
-"""
+"""A queue that tasks and actors share. An actor holds its items."""
 
 from __future__ import annotations
 
@@ -38,11 +34,6 @@ class Queue:
 
     A `maxsize` of 0 is no limit. `actor_options` are those of the actor, which lives as long as a copy of this does.
 
-    >>> jobs = Queue(maxsize=2)
-    >>> jobs.put("a")
-    >>> raygo.get(raygo.remote(lambda q: q.get()).remote(jobs))
-    'a'
-
     No item goes to a consumer that has died or was cancelled while it waited.
     """
 
@@ -73,7 +64,7 @@ class Queue:
         raise Full
 
     async def put_async(self, item: Any, block: bool = True, timeout: float | None = None) -> None:
-        """Do what `put` does, without holding up the event loop."""
+        """Like `put`, without blocking the event loop."""
         for max_wait in _tries(block, timeout):
             if await self.actor.offer.remote(item, max_wait):
                 return
@@ -89,7 +80,7 @@ class Queue:
         raise Empty
 
     async def get_async(self, block: bool = True, timeout: float | None = None) -> Any:
-        """Do what `get` does, without holding up the event loop."""
+        """Like `get`, without blocking the event loop."""
         for max_wait in _tries(block, timeout):
             with self._taking(max_wait) as answer:
                 taken = await answer
@@ -123,7 +114,7 @@ class Queue:
         get(self.actor.put_nowait_batch.remote(list(items)))
 
     def get_nowait_batch(self, num_items: int) -> list[Any]:
-        """Take so many items, or take none and raise Empty."""
+        """Take `num_items` items, or take none and raise Empty."""
         if not isinstance(num_items, int):
             raise TypeError(f"get_nowait_batch() takes a whole number, got {num_items!r}")
         if num_items < 0:

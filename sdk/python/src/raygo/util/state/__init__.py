@@ -2,13 +2,9 @@
 
 The list functions take filters, triples (field, "=" or "!=", value) that must all hold, and return
 at most limit rows. They raise RayStateApiException if a live peer did not answer, unless
-raise_on_missing_output is False. Rows always have every field, so detail has no effect; nor has
-timeout, since the peer bounds its wait for others. Times are milliseconds since 1970.
+raise_on_missing_output is False. detail and timeout have no effect. Times are milliseconds since 1970.
 
 Without a job, or with an address, they ask the peer that init would use for "auto" or for that address.
-
->>> {node.state for node in list_nodes()}
-{'ALIVE'}
 """
 
 from collections.abc import Iterable

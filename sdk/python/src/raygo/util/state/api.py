@@ -162,12 +162,12 @@ def _check_answered(ask: _source.Ask, asked: dict[int, Any]) -> None:
 list_tasks = _List(
     TaskState,
     "tasks",
-    "Attempts of tasks of all jobs, the latest first. With exclude_driver=False, each job has a row too.",
+    "Attempts of tasks of all jobs, the latest submitted first.",
 )
 list_objects = _List(ObjectState, "objects", "Objects that are still referred to.")
 list_nodes = _List(NodeState, "nodes", "Peers, dead ones included.")
 list_workers = _List(
-    WorkerState, "workers", "Worker processes of all peers: the living, and the last 256 that have ended at each peer."
+    WorkerState, "workers", "Worker processes of all peers: the living, and those that ended recently."
 )
 list_jobs = _List(JobState, "jobs", "Jobs, past ones included.")
 list_actors = _List(ActorState, "actors", "Actors of all jobs: the living before the dead, and the newest first.")
