@@ -65,7 +65,7 @@ async def is_answered(host: int) -> bool:
 
     try:
         return (await asyncio.wait_for(ask(), TIMEOUT)).startswith(b"HTTP/1.1 200")
-    except (OSError, asyncio.TimeoutError):
+    except OSError:
         return False
 
 

@@ -135,7 +135,6 @@ def test_a_class_that_only_the_worker_has_keeps_its_bases():
     assert isinstance(error, UnserializableException) and error.args == ("why",)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="it has no exception groups")
 @pytest.mark.parametrize("way", WAYS)
 def test_class_attributes_come_before_those_of_the_task_s_error(way):
     class DownError(Exception):

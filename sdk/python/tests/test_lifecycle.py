@@ -94,7 +94,6 @@ def test_the_command_ray_finds_the_private_peer_of_a_running_program(monkeypatch
     assert " CPU" in run(sys.executable, "-m", "raygo", "ray", "status").stdout
 
 
-@pytest.mark.skipif(sys.version_info < (3, 11), reason="a bare raise keeps the old traceback")
 def test_the_error_of_a_task_has_only_the_users_frames_and_names_the_host():
     raygo.init(num_cpus=1)
     with pytest.raises(ZeroDivisionError) as raised:

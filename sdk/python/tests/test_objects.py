@@ -5,7 +5,7 @@ import pickle
 import random
 import sys
 import zlib
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 
 import numpy as np
@@ -183,7 +183,7 @@ def test_cbor_is_that_of_the_standard(value, encoded):
 def test_cbor_reads_the_times_of_go():
     for fraction, micros in (("", 0), (".5", 500_000), (".123456789", 123_456)):
         data = b"\xc0" + _cbor.dumps(f"2026-01-02T03:04:05{fraction}Z")
-        assert _cbor.loads(data) == datetime(2026, 1, 2, 3, 4, 5, micros, timezone.utc)
+        assert _cbor.loads(data) == datetime(2026, 1, 2, 3, 4, 5, micros, UTC)
 
 
 def test_random_bytes_are_cbor_or_a_value_error():

@@ -118,7 +118,7 @@ def main() -> None:
             if command:
                 _become([*command, *rest])
             del sys.argv[0]
-            if not getattr(sys.flags, "safe_path", sys.flags.isolated):
+            if not sys.flags.safe_path:
                 sys.path[0] = os.path.dirname(os.path.realpath(script))
             _run(os.path.abspath(script))
         case _:

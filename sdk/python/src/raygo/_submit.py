@@ -56,7 +56,7 @@ def submit(runtime_env: dict[str, Any], argv: list[str], script: dict[int, Any],
             raise ValueError(f"{file} is not in the working_dir {folder}")
         argv = [str(file.relative_to(folder)), *argv[1:]]
     sys.argv = argv
-    if not getattr(sys.flags, "safe_path", sys.flags.isolated):
+    if not sys.flags.safe_path:
         sys.path[:1] = [] if is_archive else [str(first)]
     # An upload over HTTP, and a job without files, come in a new temporary folder each time.
     is_upload = any(part.startswith(("raygo-upload-", "raygo-job-")) for part in folder.parts)

@@ -5,9 +5,7 @@ overload for each number of leading arguments. What follows them, keywords too, 
 """
 
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
-from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol, TypeAlias, TypeVar, overload
-
-from typing_extensions import Unpack
+from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol, TypeAlias, TypeVar, Unpack, overload
 
 from raygo._calls import _actor_options
 from raygo._calls._options import Returns, SameResult

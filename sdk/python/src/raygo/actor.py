@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from types import FunctionType, SimpleNamespace
-from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, TypeVar, Unpack, overload
 
 from raygo._calls import _actor_options, _actors, _interface
 from raygo._calls._actors import Actor
@@ -14,8 +14,6 @@ from raygo._objects import _reducers, _session
 from raygo._protocol._ids import ActorID
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
     from raygo._calls._dag import ClassNode
     from raygo._calls._options import Returns
     from raygo._objects._generators import ObjectRefGenerator

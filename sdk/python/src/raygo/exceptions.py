@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import builtins
 import contextlib
 import functools
 from collections.abc import Callable
@@ -11,7 +10,6 @@ from typing import Any, cast
 
 _State = tuple[tuple[Any, ...], dict[str, Any], dict[str, Any]]
 _ARGS = vars(BaseException)["args"]  # a subclass may hide it behind a property
-_GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # from Python 3.11 on
 
 
 class RayError(Exception):
@@ -126,8 +124,7 @@ def _subclass_instance(
 
 def _members(error: BaseException) -> tuple[Any, ...]:
     """Return the message and the members of an exception group, and nothing for another exception."""
-    group: Any = error
-    return (group.message, list(group.exceptions)) if isinstance(error, _GROUP) else ()
+    return (error.message, list(error.exceptions)) if isinstance(error, BaseExceptionGroup) else ()
 
 
 def _blank(cls: type[Any], members: tuple[Any, ...] = ()) -> Any:
@@ -141,7 +138,7 @@ def _blank(cls: type[Any], members: tuple[Any, ...] = ()) -> Any:
 
 def _slots(cls: type) -> dict[str, Any]:
     """Find the attributes that are not in an instance's dict, such as the errno of an OSError."""
-    bases = [base for base in reversed(cls.__mro__) if base not in (BaseException, _GROUP)]
+    bases = [base for base in reversed(cls.__mro__) if base not in (BaseException, BaseExceptionGroup)]
     return {name: slot for base in bases for name, slot in vars(base).items() if isinstance(slot, MemberDescriptorType)}
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import functools
 import inspect
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, NoReturn, ParamSpec, TypeVar, Unpack, overload
 
 from raygo._calls import _call, _captured, _groups, _options
 from raygo._calls._source import Source
@@ -18,8 +18,6 @@ from raygo._protocol import _wire
 from raygo.actor import ActorClass
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
-
     from raygo._calls._actor_options import ActorOptions
     from raygo._calls._dag import FunctionNode
     from raygo._calls._memo import Memo

@@ -1,9 +1,7 @@
 """A type checker must find a fault in exactly the lines that say so. Nothing runs this."""
 
 from collections.abc import Iterator
-from typing import Any
-
-from typing_extensions import assert_type
+from typing import Any, assert_type
 
 import raygo as ray
 from raygo.remote_function import RemoteFunction

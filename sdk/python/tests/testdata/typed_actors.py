@@ -1,9 +1,7 @@
 """Calls of actors for type checkers. Lines that end in "fault" are wrong, and no others."""
 
 from collections.abc import AsyncIterator
-from typing import Any
-
-from typing_extensions import assert_type
+from typing import Any, assert_type
 
 import raygo as ray
 from raygo.actor import ActorClass, ActorHandle, ActorProxy

@@ -98,7 +98,7 @@ class Routes:
         """Only this peer counts. A probe that failed with another would have healthy machines restarted."""
         try:
             await asyncio.wait_for(_run(self._prober, self._jobs.check), _HEALTH_WAIT)
-        except (OSError, asyncio.TimeoutError, RayError):
+        except (OSError, RayError):
             raise web.HTTPServiceUnavailable(text="the peer does not answer") from None
         return web.Response(text="success")
 

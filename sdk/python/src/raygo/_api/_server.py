@@ -38,7 +38,7 @@ _FAREWELL = 5.0  # seconds that requests get at the server's end
 _STATUSES: list[tuple[tuple[type[Exception], ...], int]] = [
     ((_errors.NoSuchJob, _serve.Absent), 404),
     ((_serve.NotScalable,), 412),
-    ((_errors.Unavailable, RayError, ConnectionError, asyncio.TimeoutError), 503),
+    ((_errors.Unavailable, RayError, ConnectionError, TimeoutError), 503),
     ((_errors.NotEnded, TypeError, ValueError), 400),
     ((NotImplementedError,), 501),
 ]
@@ -63,7 +63,7 @@ class _Server:
             if health is not None:
                 await self._open(stack, health, [])
             while not ended.is_set() and parent in (None, os.getppid()):
-                with contextlib.suppress(asyncio.TimeoutError):
+                with contextlib.suppress(TimeoutError):
                     await asyncio.wait_for(ended.wait(), 1)
 
     async def _open(self, stack: contextlib.AsyncExitStack, descriptor: int, routes: list[web.RouteDef]) -> None:

@@ -9,13 +9,16 @@ import os
 import sys
 from importlib.machinery import ModuleSpec, PathFinder
 
+if sys.version_info < (3, 11):  # noqa: UP036, since no installer has checked this Python
+    raise ImportError(f"`import ray` gives raygo here, which needs Python 3.11 or later: {sys.executable} is older")
+
 
 class _Beside:
     """Finds raygo for a Python that lacks it, such as that of a project which depends on Ray."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> ModuleSpec | None:
         folder = os.path.normpath(os.path.join(__file__, "../../.."))
-        return PathFinder.find_spec(name, [folder]) if name in ("raygo", "cloudpickle", "pathspec", "tomli") else None
+        return PathFinder.find_spec(name, [folder]) if name in ("raygo", "cloudpickle", "pathspec") else None
 
 
 sys.meta_path.append(_Beside())

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any, Unpack
 
 from raygo._calls import _call, _options
 from raygo._env import _runtime_env
 from raygo._objects import _session
 from raygo._protocol import _wire
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 
 def go(name: str, /, **options: Unpack[_options.Options]) -> GoFunction:

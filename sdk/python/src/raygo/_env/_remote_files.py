@@ -65,9 +65,7 @@ def _azure_login() -> Any:
 
 def _get(parts: SplitResult) -> IO[bytes]:
     """This uses only the standard library, since a peer's Python may have no package at all."""
-    opener = urllib.request.build_opener(
-        _Login(parts), _Redirections(), urllib.request.HTTPCookieProcessor(), _TrustingHandler()
-    )
+    opener = urllib.request.build_opener(_Login(parts), urllib.request.HTTPCookieProcessor(), _TrustingHandler())
     agent = os.environ.get("RAY_RUNTIME_ENV_HTTP_USER_AGENT", "raygo")
     opener.addheaders = [("User-Agent", agent), ("Accept", "*/*")]
     path, query = (quote(text, safe=string.punctuation) for text in (parts.path, parts.query))
@@ -90,12 +88,6 @@ class _TrustingHandler(urllib.request.HTTPSHandler):
             with contextlib.suppress(ImportError):
                 context.load_verify_locations(import_module("certifi").where())
         super().__init__(context=context)
-
-
-class _Redirections(urllib.request.HTTPRedirectHandler):
-    def http_error_308(self, request: Any, answer: Any, code: int, message: str, headers: Any) -> Any:
-        """Python 3.10 does not follow this status."""
-        return self.http_error_307(request, answer, 307, message, headers)
 
 
 class _Login(urllib.request.BaseHandler):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import json
 import os
 import shutil
@@ -127,7 +126,6 @@ def _selection_in(command: list[str]) -> list[str]:
 
 def toml(text: str) -> dict[str, Any]:
     """Parse TOML. Raises ValueError."""
-    try:
-        return dict(importlib.import_module("tomllib" if sys.version_info >= (3, 11) else "tomli").loads(text))
-    except ImportError as error:
-        raise ValueError(str(error)) from None
+    import tomllib  # most programs start without it
+
+    return tomllib.loads(text)

@@ -104,6 +104,5 @@ def _tagged(tag: int, item: Any) -> Any:
         n = int.from_bytes(item, "big")
         return n if tag == _BIG else ~n
     if tag == _TIME and isinstance(item, str):
-        text = item.replace("Z", "+00:00")  # Python 3.10 reads neither "Z" nor nanoseconds
-        return datetime.fromisoformat(f"{text[:19]}.{text[20:-6]:0<6.6}{text[-6:]}")
+        return datetime.fromisoformat(item)
     return item

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING, ClassVar
+from typing import ClassVar, Self
 
 from raygo._protocol import _wire
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 
 class UniqueID(bytes):

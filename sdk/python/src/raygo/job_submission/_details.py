@@ -10,12 +10,7 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 
-class _Word(str, enum.Enum):
-    def __str__(self) -> str:
-        return str(self.value)
-
-
-class JobStatus(_Word):
+class JobStatus(enum.StrEnum):
     """A job is PENDING until its program begins. Its message says what it waits for."""
 
     PENDING = "PENDING"
@@ -29,14 +24,14 @@ class JobStatus(_Word):
         return self not in (JobStatus.PENDING, JobStatus.RUNNING)
 
 
-class JobType(_Word):
+class JobType(enum.StrEnum):
     """Whether a job was submitted, or started directly by a driver."""
 
     SUBMISSION = "SUBMISSION"
     DRIVER = "DRIVER"
 
 
-class JobErrorType(_Word):
+class JobErrorType(enum.StrEnum):
     """Why a job failed. For any other cause there is only its message."""
 
     JOB_ENTRYPOINT_COMMAND_ERROR = "JOB_ENTRYPOINT_COMMAND_ERROR"

@@ -239,7 +239,7 @@ class _QueueActor:
             return
         try:
             await asyncio.wait_for(self.queue.put(item), timeout)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise Full from None
 
     async def get(self, timeout: float | None = None) -> Any:
@@ -247,7 +247,7 @@ class _QueueActor:
             return self.get_nowait()
         try:
             return await asyncio.wait_for(self.queue.get(), timeout)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             raise Empty from None
 
     def put_nowait(self, item: Any) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
@@ -49,9 +48,8 @@ def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, colum
 def _millis(text: str | None) -> int | None:
     if not text or text.startswith("0001"):
         return None
-    # Python 3.10 reads neither nanoseconds nor Z.
-    text = re.sub(r"\.\d+", lambda fraction: fraction[0].ljust(4, "0")[:4], text).replace("Z", "+00:00")
-    return round(datetime.fromisoformat(text).timestamp() * 1000)
+    moment = datetime.fromisoformat(text)
+    return int(moment.replace(microsecond=0).timestamp()) * 1000 + moment.microsecond // 1000
 
 
 def _text(value: str | None) -> str:
