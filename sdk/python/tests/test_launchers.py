@@ -18,7 +18,10 @@ from raygo.job_submission import JobStatus, JobSubmissionClient
 
 PREFIX = (sys.executable, "-m", "raygo")
 LOOPBACK = "--node-ip-address=127.0.0.1"
+PACKAGES = Path(sysconfig.get_path("purelib"))
 CODE = "import ray, sys; print('raygo' in ray.__version__, *sys.argv[1:]); sys.exit(3)"
+
+needs_wheel = pytest.mark.skipif(not (PACKAGES / "raygo-as-ray.pth").exists(), reason="needs raygo from its wheel")
 
 
 def ray(*words, ok=True, **variables):
@@ -69,11 +72,19 @@ def test_the_prefix_goes_before_anything(words, tmp_path):
     assert (done.returncode, done.stdout, done.stderr) == (3, "True a b\n", "")
 
 
+@needs_wheel
 def test_a_launcher_may_replace_pythonpath():
-    if not Path(sysconfig.get_path("purelib"), "raygo-as-ray.pth").exists():
-        pytest.skip("needs raygo installed from its wheel")
     find = "from importlib.util import find_spec; print(find_spec('ray').origin)"
     assert "_as_ray" in run(*PREFIX, "PYTHONPATH=.", sys.executable, "-c", find).stdout
+
+
+@needs_wheel
+def test_the_startup_hook_leaves_other_programs_alone():
+    done = run(sys.executable, "-v", "-c", "import sys; print('raygo' in sys.modules, '_as_ray' in str(sys.path))")
+    assert done.stdout == "False False\n"
+    assert PACKAGES.joinpath("raygo-as-ray.start").exists()
+    assert "raygo-as-ray.pth are deprecated" not in done.stderr
+    assert ("entry point: _raygo_as_ray:start" in done.stderr) == (sys.version_info >= (3, 15))
 
 
 @pytest.mark.parametrize("python", [sys.executable, os.path.realpath(sys.executable)], ids=["own", "another"])

@@ -1,6 +1,6 @@
 """Keeps `import ray` on raygo in a child of `python -m raygo`, whatever the child then does to sys.path.
 
-Python runs this file at its start, because $PYTHONPATH or raygo-as-ray.pth has put this folder first. That may be any
+Python runs this file at its start, because $PYTHONPATH or _raygo_as_ray.py has put this folder first. That may be any
 Python 3 of the machine, so the file uses no recent syntax.
 """
 
