@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import sysconfig
+import venv
 from pathlib import Path
 
 import pytest
@@ -87,8 +88,21 @@ def test_the_startup_hook_leaves_other_programs_alone():
     assert ("entry point: _raygo_as_ray:start" in done.stderr) == (sys.version_info >= (3, 15))
 
 
-@pytest.mark.parametrize("python", [sys.executable, os.path.realpath(sys.executable)], ids=["own", "another"])
-def test_a_child_may_put_ray_first_on_its_path(python, tmp_path):
+def another_python(folder):
+    """Makes a Python without packages. The machine's own may have any."""
+    venv.create(folder, symlinks=True)
+    return folder / "bin/python"
+
+
+def test_a_child_with_an_old_cloudpickle_is_told_to_upgrade_it(tmp_path):
+    python = another_python(tmp_path / "venv")
+    write(next(tmp_path.glob("venv/lib/*/site-packages")), {"cloudpickle.py": "__version__ = '2.2.1'"})
+    assert "needs cloudpickle 3" in run(*PREFIX, python, "-c", "import ray", ok=False).stderr
+
+
+@pytest.mark.parametrize("which", ["own", "another"])
+def test_a_child_may_put_ray_first_on_its_path(which, tmp_path):
+    python = sys.executable if which == "own" else another_python(tmp_path / "venv")
     write(tmp_path, {"packages/ray/__init__.py": "__version__ = 'real'", "sitecustomize.py": "word = 'kept'"})
     code = "import sys; sys.path[:1] = ['packages']; import ray, sitecustomize as s; print(ray.__version__, s.word)"
     said = run(*PREFIX, python, "-c", code, cwd=tmp_path, env=os.environ | {"PYTHONPATH": str(tmp_path)}).stdout

@@ -22,6 +22,8 @@ class _Beside:
 
 
 sys.meta_path.append(_Beside())
+if importlib.import_module("cloudpickle").__version__.startswith(("0.", "1.", "2.")):
+    raise ImportError(f"`import ray` gives raygo here, which needs cloudpickle 3 or later: upgrade it in {sys.prefix}")
 raygo = importlib.import_module("raygo")
 importlib.import_module("raygo._libraries._importer").install()
 if getattr(sys.modules[__name__].__spec__, "loader_state", None):
