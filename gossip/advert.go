@@ -8,7 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Bounds of an advert.
@@ -31,7 +31,7 @@ type Advert struct {
 	// Seq rises whenever the peer changes its advert within one run.
 	Seq       uint64                    `cbor:"3,keyasint,omitempty"`
 	Addrs     []string                  `cbor:"4,keyasint,omitempty"`
-	Totals    map[string]raygo.Quantity `cbor:"5,keyasint,omitempty"`
+	Totals    map[string]model.Quantity `cbor:"5,keyasint,omitempty"`
 	Labels    map[string]string         `cbor:"6,keyasint,omitempty"`
 	Platform  string                    `cbor:"7,keyasint,omitempty"` // os/arch
 	Tier      string                    `cbor:"8,keyasint,omitempty"` // how workers are isolated

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Rounds of the digest.
@@ -38,7 +38,7 @@ type Config struct {
 	// Needs, if set, reports whether work depends on a peer. The timeouts of such a peer ignore Tick.Strain.
 	Needs func(peer string) bool
 	// FullMesh says when the cluster is large.
-	FullMesh raygo.FullMesh
+	FullMesh model.FullMesh
 }
 
 // Event is something that happened. The types are those of this file.
@@ -83,7 +83,7 @@ type SelfAdvert struct{ Advert Advert }
 type SelfLoad struct {
 	Free   int64
 	Queued uint32
-	Other  map[string]raygo.Quantity
+	Other  map[string]model.Quantity
 	Held   map[uint32]uint64
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Times are the failure detector's timeouts. Zero fields take defaults that suit a local network.
@@ -95,7 +95,7 @@ type Detector struct {
 	// resting counts the peers that are not watched, because their links rest.
 	resting int
 	// fullMesh says when the cluster is large.
-	fullMesh raygo.FullMesh
+	fullMesh model.FullMesh
 	// next is the position in order at which the last round of pings stopped.
 	next int
 	// due is when the current tick should have come. A later tick shows that this machine has

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Bounds of Load.Other. A digest has many loads, and travels twice a second.
@@ -17,7 +17,7 @@ const (
 const maxUsers = 32
 
 // milli is a thousandth of a CPU.
-const milli = raygo.Unit / 1000
+const milli = model.Unit / 1000
 
 // Load is how busy a peer is, roughly and a while ago.
 type Load struct {
@@ -29,7 +29,7 @@ type Load struct {
 
 	// Other is what is free besides CPUs, in the units of Advert.Totals. It is never changed once it is
 	// set.
-	Other map[string]raygo.Quantity `cbor:"6,keyasint,omitempty"`
+	Other map[string]model.Quantity `cbor:"6,keyasint,omitempty"`
 
 	// Held says what each user holds there, in the scheduler's encoding. It is never changed once it is set.
 	Held map[uint32]uint64 `cbor:"7,keyasint,omitempty"`
@@ -47,30 +47,30 @@ func (l *Load) differs(b *Load) bool {
 }
 
 // Resources is all that the load says is free.
-func (l *Load) Resources() map[string]raygo.Quantity {
-	all := make(map[string]raygo.Quantity, len(l.Other)+1)
+func (l *Load) Resources() map[string]model.Quantity {
+	all := make(map[string]model.Quantity, len(l.Other)+1)
 	maps.Copy(all, l.Other)
-	all[raygo.CPU] = raygo.Quantity(l.Free) * milli
+	all[model.CPU] = model.Quantity(l.Free) * milli
 	return all
 }
 
 // NewSelfLoad describes a peer by its free resources, with memory in bytes, and the tasks that wait.
 func NewSelfLoad(free map[string]float64, queued int) *SelfLoad {
-	other := map[string]raygo.Quantity{}
+	other := map[string]model.Quantity{}
 	for name, amount := range free {
 		switch {
-		case name == raygo.CPU || amount <= 0:
-		case name == raygo.Memory:
-			other[name] = raygo.Quantity(amount)
+		case name == model.CPU || amount <= 0:
+		case name == model.Memory:
+			other[name] = model.Quantity(amount)
 		default:
-			other[name] = raygo.Quantity(amount*float64(raygo.Unit) + 0.5)
+			other[name] = model.Quantity(amount*float64(model.Unit) + 0.5)
 		}
 	}
-	return &SelfLoad{Free: int64(free[raygo.CPU]*1000 + 0.5), Queued: uint32(queued), Other: bounded(other)}
+	return &SelfLoad{Free: int64(free[model.CPU]*1000 + 0.5), Queued: uint32(queued), Other: bounded(other)}
 }
 
 // bounded leaves out what exceeds the bounds of Load.Other. GPUs and memory always stay.
-func bounded(other map[string]raygo.Quantity) map[string]raygo.Quantity {
+func bounded(other map[string]model.Quantity) map[string]model.Quantity {
 	within := len(other) <= maxOther
 	for name := range other {
 		within = within && len(name) <= maxOtherName
@@ -78,8 +78,8 @@ func bounded(other map[string]raygo.Quantity) map[string]raygo.Quantity {
 	if within {
 		return other
 	}
-	kept := map[string]raygo.Quantity{}
-	for _, name := range append([]string{raygo.GPU, raygo.Memory}, slices.Sorted(maps.Keys(other))...) {
+	kept := map[string]model.Quantity{}
+	for _, name := range append([]string{model.GPU, model.Memory}, slices.Sorted(maps.Keys(other))...) {
 		if other[name] > 0 && len(kept) < maxOther && len(name) <= maxOtherName {
 			kept[name] = other[name]
 		}

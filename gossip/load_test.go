@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestALoadCarriesWhatIsFree(t *testing.T) {
-	self := NewSelfLoad(map[string]float64{raygo.CPU: 1.5, raygo.GPU: 0.3, raygo.Memory: 1 << 33, "taken": 0}, 7)
+	self := NewSelfLoad(map[string]float64{model.CPU: 1.5, model.GPU: 0.3, model.Memory: 1 << 33, "taken": 0}, 7)
 	sent := message{Kind: kindPush, Loads: []Load{{Free: self.Free, Other: self.Other}}}
 	m, err := parse(sent.bytes())
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]raygo.Quantity{
-		raygo.CPU: raygo.Unit * 3 / 2, raygo.GPU: raygo.Unit * 3 / 10, raygo.Memory: 1 << 33,
+	want := map[string]model.Quantity{
+		model.CPU: model.Unit * 3 / 2, model.GPU: model.Unit * 3 / 10, model.Memory: 1 << 33,
 	}
 	if got := m.Loads[0].Resources(); !maps.Equal(got, want) {
 		t.Errorf("free are %v, want %v", got, want)
@@ -26,12 +26,12 @@ func TestALoadCarriesWhatIsFree(t *testing.T) {
 
 func TestALoadIsBounded(t *testing.T) {
 	long := strings.Repeat("A", maxOtherName+1)
-	free := map[string]float64{raygo.GPU: 1, raygo.Memory: 1, long: 1}
+	free := map[string]float64{model.GPU: 1, model.Memory: 1, long: 1}
 	for i := range 100 {
 		free[fmt.Sprint("B", i)] = 1
 	}
 	got := NewSelfLoad(free, 0).Other
-	if len(got) != maxOther || got[raygo.GPU] == 0 || got[raygo.Memory] == 0 || got[long] != 0 {
+	if len(got) != maxOther || got[model.GPU] == 0 || got[model.Memory] == 0 || got[long] != 0 {
 		t.Errorf("the load has %v", got)
 	}
 }

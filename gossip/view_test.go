@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // keys sign for peers in tests: peer "pN" has the key made of N.
@@ -27,7 +27,7 @@ func verify(peer string, msg, sig []byte) bool {
 func advertOf(t testing.TB, peer string, incarnation, seq uint64) Advert {
 	t.Helper()
 	a := Advert{
-		Peer: peer, Incarnation: incarnation, Seq: seq, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit},
+		Peer: peer, Incarnation: incarnation, Seq: seq, Totals: map[string]model.Quantity{model.CPU: model.Unit},
 		Labels: map[string]string{"n": fmt.Sprint(seq)},
 	}
 	if err := a.Sign(func(msg []byte) ([]byte, error) { return ed25519.Sign(keyOf(peer), msg), nil }); err != nil {
@@ -162,7 +162,7 @@ func TestBoundsOfAView(t *testing.T) {
 func TestGoldenAdvert(t *testing.T) {
 	a := Advert{
 		Peer: "p", Incarnation: 7, Seq: 2, Addrs: []string{"/ip4/127.0.0.1/tcp/1"},
-		Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}, Platform: "linux/amd64",
+		Totals: map[string]model.Quantity{model.CPU: model.Unit}, Platform: "linux/amd64",
 		Wire: [2]uint16{1, 1}, Sig: []byte{9},
 	}
 	const want = "\xa8\x01ap\x02\x07\x03\x02\x04\x81t/ip4/127.0.0.1/tcp/1" +

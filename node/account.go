@@ -1,7 +1,7 @@
 package node
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 )
@@ -12,7 +12,7 @@ type Account struct {
 	Tasks    int                 // unfinished
 	Objects  int                 // refs that somebody can still ask for, with or without a value
 	Programs int                 // attached processes, workers included
-	PIDs     map[int]raygo.JobID // of the workers
+	PIDs     map[int]model.JobID // of the workers
 	Total    map[string]float64
 	Free     map[string]float64
 	Backlog  int // bytes that wait for processes to read them
@@ -21,7 +21,7 @@ type Account struct {
 
 // Account returns a snapshot of what the peer holds.
 func (n *Node) Account() Account {
-	a := Account{PIDs: map[int]raygo.JobID{}, Store: n.store.Usage()}
+	a := Account{PIDs: map[int]model.JobID{}, Store: n.store.Usage()}
 	n.loop.Lock()
 	defer n.loop.Unlock()
 	attached := n.conns.Counts()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/cgroup"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -344,11 +344,11 @@ func (c *Config) resources(m *machine.Machine) (r msg.Resources, err error) {
 	cpus := c.CPUs
 	switch {
 	case c.Client:
-		return msg.Resources{Custom: map[string]raygo.Quantity{}}, nil
+		return msg.Resources{Custom: map[string]model.Quantity{}}, nil
 	case cpus < 0:
 		cpus = m.CPUs
 	}
-	if r.CPU, err = raygo.QuantityOf(cpus); err != nil {
+	if r.CPU, err = model.QuantityOf(cpus); err != nil {
 		return r, fmt.Errorf("CPUs: %w", err)
 	}
 	r.GPUIDs, r.GPUAliases, r.Accelerators = m.GPUIDs, m.GPUAliases, m.Accelerators
@@ -356,13 +356,13 @@ func (c *Config) resources(m *machine.Machine) (r msg.Resources, err error) {
 	if r.Memory == 0 {
 		r.Memory = m.Memory / 10 * 7
 	}
-	r.Custom = map[string]raygo.Quantity{}
+	r.Custom = map[string]model.Quantity{}
 	for name, v := range c.Resources {
-		if name == raygo.CPU || name == raygo.GPU || name == raygo.Memory || name == "" {
+		if name == model.CPU || name == model.GPU || name == model.Memory || name == "" {
 			return r, fmt.Errorf("custom resource %q: the name is taken; there are flags for CPUs, GPUs and memory",
 				name)
 		}
-		if r.Custom[name], err = raygo.QuantityOf(v); err != nil {
+		if r.Custom[name], err = model.QuantityOf(v); err != nil {
 			return r, fmt.Errorf("resource %s: %w", name, err)
 		}
 	}

@@ -3,7 +3,7 @@ package node
 import (
 	"errors"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 )
 
@@ -12,8 +12,8 @@ func (n *Node) openMonitor() {
 	n.disk = disk.NewMonitor(disk.Config{
 		Path: n.dir.Path, Logger: n.log,
 		MakeRoom: func(failed error) { n.memos.Yield(n.dir.Path, 0, failed) },
-		Jobs:     func() map[raygo.JobID]int { return n.jobs.Listeners() },
-		Warn:     func(job raygo.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
+		Jobs:     func() map[model.JobID]int { return n.jobs.Listeners() },
+		Warn:     func(job model.JobID, text string, callersToo bool) { n.jobs.WarnOfPeer(job, text, callersToo) },
 	})
 }
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -54,11 +54,11 @@ func (n *Node) cordon(timeout time.Duration) {
 // obeyDrain carries out raygo drain: it begins a drain, gives one a new timeout, or undoes it.
 func (n *Node) obeyDrain(r *ipc.DrainRequest) (err error) {
 	if n.cfg.Private || n.cfg.Client {
-		return raygo.Fail(raygo.CodeRefused, "this peer is part of a program, and ends with that program")
+		return model.Fail(model.CodeRefused, "this peer is part of a program, and ends with that program")
 	}
 	n.loop.Turn(func() {
 		if n.loop.MustLeave {
-			err = raygo.Fail(raygo.CodeRefused, "its drain can no longer be changed: it is evacuating, "+
+			err = model.Fail(model.CodeRefused, "its drain can no longer be changed: it is evacuating, "+
 				"or has got a signal to stop; start it again when it has left")
 			return
 		}

@@ -1,7 +1,7 @@
 package node
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -114,7 +114,7 @@ func (n *Node) carryRare(e msg.Effect) {
 }
 
 // tellUser tells the core whose job has come here, so that it counts for that user's share.
-func (n *Node) tellUser(id raygo.JobID) {
+func (n *Node) tellUser(id model.JobID) {
 	if j := n.jobs.Get(id); j != nil {
 		n.loop.Later(j.Belongs())
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/tracing"
@@ -120,7 +120,7 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 
 // unmetDemand sums what waiting tasks ask for. Its series are there at zero too, for autoscalers.
 func unmetDemand(s scrape.Sink, demands []executor.Demand) {
-	for _, resource := range []string{raygo.CPU, raygo.GPU, raygo.Memory} {
+	for _, resource := range []string{model.CPU, model.GPU, model.Memory} {
 		sum := 0.0
 		for _, d := range demands {
 			if d.Waits == "" {

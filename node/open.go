@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/internal/httpport"
 	"github.com/raygo/raygo/node/internal/socket"
@@ -73,7 +73,7 @@ func (n *Node) open() (err error) {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	if n.cfg.MaxWorkers == 0 {
-		n.cfg.MaxWorkers = 64 + 16*int(max(1, n.res.CPU/raygo.Unit))
+		n.cfg.MaxWorkers = 64 + 16*int(max(1, n.res.CPU/model.Unit))
 	}
 	if err = n.openStore(); err != nil {
 		return err
@@ -135,8 +135,8 @@ func (n *Node) openStore() error {
 		Limit: n.cfg.ObjectStoreMemory, SpillDir: spill, Overflow: true, DiskHigh: n.cfg.DiskHigh,
 		PutWait: n.cfg.PutWait, Logger: n.log,
 		MakeRoom: func(size uint64, failed error) { n.memos.Yield(spill, size, failed) },
-		Dropped:  func(ids []raygo.ObjectID) { n.fetcher.Evicted(ids) },
-		Named:    func(id raygo.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
+		Dropped:  func(ids []model.ObjectID) { n.fetcher.Evicted(ids) },
+		Named:    func(id model.ObjectID, c cid.Cid) { n.fetcher.Named(id, c) },
 	}
 	if n.cfg.SpillDir == "" && n.cfg.Private && platform.IsInMemory(spill) { // nobody has chosen that place
 		sc.Spilling = n.warnOfSpillsIntoMemory

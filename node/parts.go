@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p"
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/host"
@@ -55,7 +55,7 @@ func (n *Node) openLoop() (err error) {
 		MaxValues:  min(max(n.res.Memory/8, 128<<20), 4<<30),
 		WorkerIdle: n.cfg.WorkerIdle, HoldMemory: n.cfg.Groups != nil, Disk: n.cfg.JobLog != JobLogOff,
 		Grace: n.cfg.GracePeriod, Transient: n.cfg.Transient || n.cfg.Client,
-		FullMesh: raygo.FullMesh(n.cfg.FullMesh), Publishing: publishing[n.cfg.Publish],
+		FullMesh: model.FullMesh(n.cfg.FullMesh), Publishing: publishing[n.cfg.Publish],
 		Platform: python.Platform(jobs.Platform, n.pythons.Versions()),
 	}
 	n.loop, err = loop.New(n.ctx, loop.Config{
@@ -87,7 +87,7 @@ func (n *Node) openParts(known *mesh.Known) error {
 	})
 	n.remotes = remotes.New(remotes.Config{
 		Self: n.self.ID, Mesh: n.mesh, Loop: n.loop, Store: n.store, LinesDropped: linesDropped, Logger: n.log,
-		HasJob: func(id raygo.JobID) bool { return n.jobs.Get(id) != nil },
+		HasJob: func(id model.JobID) bool { return n.jobs.Get(id) != nil },
 	})
 	n.openJobs()
 	n.openProcesses(linesDropped)
@@ -126,9 +126,9 @@ func (n *Node) openDisk() {
 	n.saved = saved.New(saved.Config{
 		Path: n.dir.JobLogs(), DiskHigh: cmp.Or(n.cfg.DiskHigh, diskHigh), Disk: n.disk, Device: n.cfg.device(),
 		MakeRoom: func(size uint64) { n.memos.Yield(n.dir.Path, size, nil) },
-		Damaged: func(id raygo.ObjectID, err error) {
+		Damaged: func(id model.ObjectID, err error) {
 			n.log.Error("a saved object is damaged, and is set aside", "object", id, "err", err)
-			n.loop.Go(func() { n.loop.Do(&msg.Saved{Job: id.Job(), Gone: []raygo.ObjectID{id}}) })
+			n.loop.Go(func() { n.loop.Do(&msg.Saved{Job: id.Job(), Gone: []model.ObjectID{id}}) })
 		},
 	})
 }
@@ -159,10 +159,10 @@ func (n *Node) openMesh(handler mesh.Handler, known *mesh.Known) (err error) {
 		cfg.Saved = n.saved
 	}
 	if !c.Client {
-		cfg.Advert.Totals = map[string]raygo.Quantity{
-			raygo.CPU:    n.res.CPU,
-			raygo.Memory: raygo.Quantity(n.res.Memory),
-			raygo.GPU:    raygo.Quantity(len(n.res.GPUIDs)) * raygo.Unit,
+		cfg.Advert.Totals = map[string]model.Quantity{
+			model.CPU:    n.res.CPU,
+			model.Memory: model.Quantity(n.res.Memory),
+			model.GPU:    model.Quantity(len(n.res.GPUIDs)) * model.Unit,
 		}
 		maps.Copy(cfg.Advert.Totals, n.res.Custom)
 	}
@@ -179,13 +179,13 @@ func (n *Node) openJobs() {
 	logs := logwriter.Config{
 		Sync: c.JobLog == JobLogSync, Objects: n.saved, Loop: n.loop, Fetcher: n.fetcher, Programs: n.programs,
 		Disk: n.disk, Device: c.device(), Logger: n.log,
-		ProgramOf: func(id raygo.JobID) string {
+		ProgramOf: func(id model.JobID) string {
 			if j := n.jobs.Find(id); j != nil {
 				return j.CID()
 			}
 			return ""
 		},
-		SecretsOf: func(id raygo.JobID) []string {
+		SecretsOf: func(id model.JobID) []string {
 			if j := n.jobs.Find(id); j != nil {
 				return j.Secrets()
 			}
@@ -214,11 +214,11 @@ func (n *Node) openJobs() {
 	n.openNames()
 }
 
-func (c *Config) newJobID() raygo.JobID {
+func (c *Config) newJobID() model.JobID {
 	if c.Simulation != nil && c.Simulation.NewJobID != nil {
 		return c.Simulation.NewJobID()
 	}
-	return raygo.NewJobID()
+	return model.NewJobID()
 }
 
 // cacheMargin is the share of the disk that cached results leave below Config.DiskHigh, for what cannot be recomputed.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -64,7 +64,7 @@ func join(t *testing.T, socket string, role ipc.Role) (*ipc.Conn, *ipc.Welcome) 
 }
 
 // refusal reads until the peer says why it hangs up.
-func refusal(t *testing.T, conn *ipc.Conn) *raygo.Failure {
+func refusal(t *testing.T, conn *ipc.Conn) *model.Failure {
 	t.Helper()
 	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
 	for {
@@ -73,7 +73,7 @@ func refusal(t *testing.T, conn *ipc.Conn) *raygo.Failure {
 			t.Fatalf("the connection ended without a refusal: %v", err)
 		}
 		if typ == ipc.TypeRefused {
-			var f raygo.Failure
+			var f model.Failure
 			if err := ipc.Unmarshal(p, &f); err != nil {
 				t.Fatal(err)
 			}
@@ -86,8 +86,8 @@ func refusal(t *testing.T, conn *ipc.Conn) *raygo.Failure {
 func TestBadFramesHurtOnlyTheirSender(t *testing.T) {
 	r := startPeer(t, Config{})
 	good, w := join(t, r.Socket, ipc.RoleDriver)
-	task := raygo.NewTaskID(w.Job, w.Proc, 1)
-	other := raygo.NewTaskID(raygo.NewJobID(), w.Proc, 1)
+	task := model.NewTaskID(w.Job, w.Proc, 1)
+	other := model.NewTaskID(model.NewJobID(), w.Proc, 1)
 	frame := func(typ ipc.Type, p []byte) []byte { b, at := ipc.Begin(nil, typ); return ipc.End(append(b, p...), at) }
 	for name, b := range map[string][]byte{
 		"length zero":      {0, 0, 0, 0},
@@ -109,7 +109,7 @@ func TestBadFramesHurtOnlyTheirSender(t *testing.T) {
 			if err := bad.Send(func(out []byte) []byte { return append(out, b...) }); err != nil {
 				t.Fatal(err)
 			}
-			if f := refusal(t, bad); f.Code != raygo.CodeRefused || f.Message == "" {
+			if f := refusal(t, bad); f.Code != model.CodeRefused || f.Message == "" {
 				t.Fatalf("refusal: %+v", f)
 			}
 		})
@@ -117,7 +117,7 @@ func TestBadFramesHurtOnlyTheirSender(t *testing.T) {
 	id := task.Object(0)
 	v := ipc.Value{Kind: ipc.ValueInline, Bytes: []byte{1}}
 	err := good.Send(func(b []byte) []byte {
-		return ipc.AppendWant(ipc.AppendPut(b, id, &v, nil), ipc.WantValue, []raygo.ObjectID{id})
+		return ipc.AppendWant(ipc.AppendPut(b, id, &v, nil), ipc.WantValue, []model.ObjectID{id})
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func TestAProgramOfAnEarlierReleaseBeginsNothing(t *testing.T) {
 func TestACommandThatNamesAJobGetsNone(t *testing.T) {
 	conn := ipc.NewConn(dial(t, startPeer(t, Config{}).Socket), 0)
 	t.Cleanup(func() { _ = conn.Close() })
-	w, _, err := conn.Handshake(t.Context(), &ipc.Hello{Role: ipc.RoleCommand, Attach: raygo.NewJobID().String()})
+	w, _, err := conn.Handshake(t.Context(), &ipc.Hello{Role: ipc.RoleCommand, Attach: model.NewJobID().String()})
 	if err != nil || !w.Job.IsZero() {
 		t.Errorf("the welcome is %+v: %v", w, err)
 	}

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // allocWait is an Alloc that waits for room. Store.mu guards it until done is closed.
 type allocWait struct {
-	id   raygo.ObjectID
+	id   model.ObjectID
 	size uint64
 	job  *job
 	// overflow is from Store.overflowTimer.
@@ -25,7 +25,7 @@ type allocWait struct {
 }
 
 // TryAlloc is like Alloc, but reports false instead of waiting or evicting.
-func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
+func (s *Store) TryAlloc(id model.ObjectID, size uint64) (Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id.Job()]
@@ -46,7 +46,7 @@ func (s *Store) TryAlloc(id raygo.ObjectID, size uint64) (Extent, bool) {
 
 // Alloc makes room for an object, evicting others where needed. It waits behind the Allocs of its job that
 // came before it, until none has got room for PutWait. If nothing can be evicted, the room is in the job's overflow.
-func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Extent, error) {
+func (s *Store) Alloc(ctx context.Context, id model.ObjectID, size uint64) (Extent, error) {
 	e, err := s.alloc(ctx, id, size)
 	if err != nil {
 		return Extent{}, fmt.Errorf("allocate %d bytes for object %s: %w", size, id, err)
@@ -55,7 +55,7 @@ func (s *Store) Alloc(ctx context.Context, id raygo.ObjectID, size uint64) (Exte
 }
 
 // alloc finds room in memory, or else on disk. If the disk is full, memory may yet become free.
-func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*entry, error) {
+func (s *Store) alloc(ctx context.Context, id model.ObjectID, size uint64) (*entry, error) {
 	e, err := s.allocMemory(ctx, id, size, true)
 	if !errors.Is(err, errOverflow) {
 		return e, err
@@ -73,7 +73,7 @@ func (s *Store) alloc(ctx context.Context, id raygo.ObjectID, size uint64) (*ent
 
 // allocMemory queues a request for room and waits for it, until ctx ends or the queue has stood still for PutWait.
 // With mayOverflow it can fail with errOverflow.
-func (s *Store) allocMemory(ctx context.Context, id raygo.ObjectID, size uint64, mayOverflow bool) (*entry, error) {
+func (s *Store) allocMemory(ctx context.Context, id model.ObjectID, size uint64, mayOverflow bool) (*entry, error) {
 	w, err := s.enqueueAlloc(id, size, mayOverflow)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (s *Store) overflowAlloc(w *allocWait) {
 }
 
 // enqueueAlloc adds a request to its job's queue, and grants it at once if there is room.
-func (s *Store) enqueueAlloc(id raygo.ObjectID, size uint64, mayOverflow bool) (*allocWait, error) {
+func (s *Store) enqueueAlloc(id model.ObjectID, size uint64, mayOverflow bool) (*allocWait, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id.Job()]
@@ -197,7 +197,7 @@ func (s *Store) whyNoRoom(j *job) error {
 }
 
 // Seal declares an object complete. From then on it may be pinned, read and evicted.
-func (s *Store) Seal(id raygo.ObjectID) error {
+func (s *Store) Seal(id model.ObjectID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, err := s.table.unsealed(id)
@@ -223,7 +223,7 @@ func (s *Store) seal(e *entry) {
 }
 
 // Abort forgets an object that will never be sealed. Its writer must be gone.
-func (s *Store) Abort(id raygo.ObjectID) {
+func (s *Store) Abort(id model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, err := s.table.unsealed(id); err == nil {
@@ -234,7 +234,7 @@ func (s *Store) Abort(id raygo.ObjectID) {
 
 // Delete removes an object. A pinned object is removed at its last Unpin, an unsealed one at Seal
 // or Abort.
-func (s *Store) Delete(id raygo.ObjectID) {
+func (s *Store) Delete(id model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e := s.table.find(id); e != nil {

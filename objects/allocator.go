@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // allocator queues the calls that wait for memory. It first admits a call, which promises it the bytes,
@@ -317,7 +317,7 @@ func (al *allocator) failPin(w *pinWait, err error) {
 }
 
 // failPins fails the Pins that wait to be admitted and want a matching object.
-func (al *allocator) failPins(err error, match func(raygo.ObjectID) bool) {
+func (al *allocator) failPins(err error, match func(model.ObjectID) bool) {
 	var hit []*pinWait
 	for _, j := range al.waiting {
 		for _, w := range j.pins {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -55,10 +55,10 @@ type Config struct {
 	ArenaSize uint64
 	// Dropped, if set, is told which copies (see SealCopy) were evicted. It is called by an I/O
 	// worker and must not block for long.
-	Dropped func([]raygo.ObjectID)
+	Dropped func([]model.ObjectID)
 	// Named, if set, is told the CID of each object that was hashed, even of a copy. It is called
 	// by whoever hashed it, and must not block for long.
-	Named func(raygo.ObjectID, cid.Cid)
+	Named func(model.ObjectID, cid.Cid)
 	// Logger gets the errors that no caller sees. Default: slog.Default().
 	Logger *slog.Logger
 

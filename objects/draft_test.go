@@ -6,11 +6,11 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // draft writes bytes that are no object yet.
-func draft(t *testing.T, s *Store, b []byte) raygo.ObjectID {
+func draft(t *testing.T, s *Store, b []byte) model.ObjectID {
 	t.Helper()
 	d := s.Draft(jobID(1))
 	if _, err := s.Alloc(t.Context(), d, uint64(len(b))); err != nil {
@@ -22,7 +22,7 @@ func draft(t *testing.T, s *Store, b []byte) raygo.ObjectID {
 	return d
 }
 
-func sealAs(t *testing.T, s *Store, d, id raygo.ObjectID, want int) {
+func sealAs(t *testing.T, s *Store, d, id model.ObjectID, want int) {
 	t.Helper()
 	if size, err := s.SealAs(d, id); err != nil || size != uint64(want) {
 		t.Fatalf("sealed with %d bytes, want %d: %v", size, want, err)
@@ -125,7 +125,7 @@ func TestCopiesThatAreKept(t *testing.T) {
 func TestWrittenDraftsGoToDisk(t *testing.T) {
 	s := runStore(t, Config{Limit: 1 << 20, SpillDir: t.TempDir()})
 	openJob(t, s, 1)
-	var drafts []raygo.ObjectID
+	var drafts []model.ObjectID
 	for i := range uint32(10) { // 4 MB
 		drafts = append(drafts, draft(t, s, content(i, 400_000)))
 		s.Written(drafts[i])
@@ -157,7 +157,7 @@ func TestDamagedObjectsAreReplaced(t *testing.T) {
 	id, data := object(1, 1), content(1, mib)
 	put(t, s, id, data)
 	put(t, s, object(1, 2), content(2, 2*mib))
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{id}); !errors.Is(err, ErrCorrupt) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{id}); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("pin of a damaged object: %v", err)
 	}
 	s.Delete(object(1, 2))

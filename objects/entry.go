@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // State says where an object's bytes are.
@@ -51,7 +51,7 @@ type Info struct {
 
 // entry is one object. Store.mu guards it.
 type entry struct {
-	id   raygo.ObjectID
+	id   model.ObjectID
 	job  *job
 	size uint64
 	// edition is Info.Edition.
@@ -151,14 +151,14 @@ type location struct {
 
 // job is one job's arena and objects. Store.mu guards it.
 type job struct {
-	id    raygo.JobID
+	id    model.JobID
 	arena *os.File
 	// overflow is nil if the job has none.
 	overflow *overflow
 	// window is this process's own mapping of the arena.
 	window  window
 	ranges  *ranges
-	entries map[raygo.ObjectID]*entry
+	entries map[model.ObjectID]*entry
 	spill   *spillFile // takes the next spilled object; nil if none is open
 	busy    int        // uses of the arena by the store itself
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Errors of a Store. They are wrapped with details.
@@ -32,7 +32,7 @@ var (
 // RestoreError is why an object could not be read back from disk: it is damaged there if
 // this wraps ErrCorrupt.
 type RestoreError struct {
-	Object raygo.ObjectID
+	Object model.ObjectID
 	Err    error
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // behaviour 159: storage that fails now and then is tried again, the figures
@@ -81,7 +81,7 @@ func TestBrokenStorage(t *testing.T) {
 	openJob(t, s, 1)
 	put(t, s, object(1, 1), content(1, 2*mib))
 	put(t, s, object(1, 2), content(2, mib))
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{object(1, 1)}); !errors.Is(err, ErrCorrupt) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{object(1, 1)}); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("pin of a damaged object: %v", err)
 	}
 	if n, err := s.Read(t.Context(), object(1, 1), 0, make([]byte, 10)); !errors.Is(err, ErrCorrupt) || n != 0 {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // runStore opens a store and runs it until the test ends. It spills to a disk that is
@@ -36,14 +36,14 @@ func runStore(t testing.TB, cfg Config) *Store {
 	return s
 }
 
-func jobID(n int) raygo.JobID {
-	var j raygo.JobID
+func jobID(n int) model.JobID {
+	var j model.JobID
 	binary.BigEndian.PutUint64(j[:], uint64(n))
 	return j
 }
 
-func object(job int, n uint32) raygo.ObjectID {
-	return raygo.NewTaskID(jobID(job), 1, n).Object(0)
+func object(job int, n uint32) model.ObjectID {
+	return model.NewTaskID(jobID(job), 1, n).Object(0)
 }
 
 func openJob(t testing.TB, s *Store, n int) (*os.File, uint64) {
@@ -64,14 +64,14 @@ func content(seed uint32, n int) []byte {
 	return b
 }
 
-func put(t testing.TB, s *Store, id raygo.ObjectID, b []byte) {
+func put(t testing.TB, s *Store, id model.ObjectID, b []byte) {
 	t.Helper()
 	if err := s.putBytes(t.Context(), id, b); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func pinOne(t testing.TB, s *Store, ids ...raygo.ObjectID) []Extent {
+func pinOne(t testing.TB, s *Store, ids ...model.ObjectID) []Extent {
 	t.Helper()
 	if e, ok := s.TryPin(ids); ok {
 		return e
@@ -98,7 +98,7 @@ func checkArena(t testing.TB, s *Store, job int, e Extent, want []byte) {
 	}
 }
 
-func readAll(t testing.TB, s *Store, id raygo.ObjectID) []byte {
+func readAll(t testing.TB, s *Store, id model.ObjectID) []byte {
 	t.Helper()
 	info, ok := s.Info(id)
 	if !ok {
@@ -176,7 +176,7 @@ func checkBooks(t testing.TB, s *Store) {
 }
 
 // markCopy makes a sealed object a copy, as if SealCopy had sealed it.
-func markCopy(s *Store, id raygo.ObjectID) {
+func markCopy(s *Store, id model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e := s.table.find(id); e != nil && e.state != Writing {
@@ -188,7 +188,7 @@ func markCopy(s *Store, id raygo.ObjectID) {
 }
 
 // putBytes stores a sealed object.
-func (s *Store) putBytes(ctx context.Context, id raygo.ObjectID, b []byte) error {
+func (s *Store) putBytes(ctx context.Context, id model.ObjectID, b []byte) error {
 	e, err := s.alloc(ctx, id, uint64(len(b)))
 	if err != nil {
 		return fmt.Errorf("put object %s of %d bytes: %w", id, len(b), err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // hasher computes the manifests of the objects that were made here, while the store has nothing
@@ -117,7 +117,7 @@ func (h *hasher) end(e *entry, m *Manifest) {
 }
 
 // CID returns an object's CID. It hashes the object, or waits for the hash, if necessary.
-func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
+func (s *Store) CID(ctx context.Context, id model.ObjectID) (cid.Cid, error) {
 	m, err := s.Manifest(ctx, id)
 	if err != nil {
 		return cid.Undef, err
@@ -127,7 +127,7 @@ func (s *Store) CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error) {
 
 // Manifest lists the blocks of an object. It hashes the object, or waits for the hash, if
 // necessary.
-func (s *Store) Manifest(ctx context.Context, id raygo.ObjectID) (Manifest, error) {
+func (s *Store) Manifest(ctx context.Context, id model.ObjectID) (Manifest, error) {
 	for {
 		s.mu.Lock()
 		e, err := s.table.sealed(id)

@@ -7,13 +7,13 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestObjectsAreHashedOnlyWhileTheStoreIsQuiet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		named := make(chan cid.Cid, 100)
-		s := runStore(t, Config{Limit: 16 * mib, Named: func(_ raygo.ObjectID, c cid.Cid) { named <- c }})
+		s := runStore(t, Config{Limit: 16 * mib, Named: func(_ model.ObjectID, c cid.Cid) { named <- c }})
 		openJob(t, s, 1)
 		kept := content(1, 3*mib+5)
 		put(t, s, object(1, 0), kept)

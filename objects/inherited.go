@@ -3,7 +3,7 @@ package objects
 import (
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -27,7 +27,7 @@ func (j *job) lockIn(e Extent) (lock Extent, found bool) {
 // keepsForChild takes over the last pin of an object if its range is locked, and reports whether it has. Processes
 // copy small objects, and map only large ones. mu is held.
 func (s *Store) keepsForChild(e *entry) bool {
-	if e.pins > 1 || e.state != InMemory || e.size <= raygo.InlineLimit {
+	if e.pins > 1 || e.state != InMemory || e.size <= model.InlineLimit {
 		return false
 	}
 	if _, locked := e.job.lockIn(e.extent()); !locked {

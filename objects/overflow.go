@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -44,7 +44,7 @@ type unmapped struct {
 }
 
 // newOverflow returns nil if a job can have no overflow. Such a job still runs within the memory.
-func (s *Store) newOverflow(id raygo.JobID) *overflow {
+func (s *Store) newOverflow(id model.JobID) *overflow {
 	if !s.cfg.Overflow || s.SpillPath() == "" {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (o *overflow) reserve(ext Extent, diskHigh float64) error {
 }
 
 // Overflow returns the file that has a job's extents from the arena's size on, or nil. It stays the Store's.
-func (s *Store) Overflow(id raygo.JobID) *os.File {
+func (s *Store) Overflow(id model.JobID) *os.File {
 	if j, err := s.findJob(id); err == nil && j.overflow != nil {
 		return j.overflow.file
 	}
@@ -102,7 +102,7 @@ func (s *Store) Overflow(id raygo.JobID) *os.File {
 }
 
 // Overflows reports whether a job may use more objects at once than the memory holds.
-func (s *Store) Overflows(id raygo.JobID) bool {
+func (s *Store) Overflows(id model.JobID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id]
@@ -110,7 +110,7 @@ func (s *Store) Overflows(id raygo.JobID) bool {
 }
 
 // StopOverflow keeps a job's further objects out of its overflow.
-func (s *Store) StopOverflow(id raygo.JobID) {
+func (s *Store) StopOverflow(id model.JobID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if j := s.table.jobs[id]; j != nil && j.overflow != nil {
@@ -138,7 +138,7 @@ func (o *overflow) turnTo() {
 }
 
 // allocMapped makes an object in its job's overflow.
-func (s *Store) allocMapped(id raygo.ObjectID, size uint64) (*entry, error) {
+func (s *Store) allocMapped(id model.ObjectID, size uint64) (*entry, error) {
 	e, err := s.addMapped(id, size)
 	if err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (s *Store) allocMapped(id raygo.ObjectID, size uint64) (*entry, error) {
 }
 
 // addMapped makes and holds the entry for allocMapped.
-func (s *Store) addMapped(id raygo.ObjectID, size uint64) (*entry, error) {
+func (s *Store) addMapped(id model.ObjectID, size uint64) (*entry, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id.Job()]

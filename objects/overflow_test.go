@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func overflowing(t *testing.T) *Store {
@@ -81,7 +81,7 @@ func TestAnySetsOfObjectsCanBeInUseAtOnce(t *testing.T) {
 		for user := range uint32(4) {
 			users.Go(func() {
 				for round := range uint32(10) {
-					var ids []raygo.ObjectID
+					var ids []model.ObjectID
 					first := 1000*user + 10*round
 					for n := range 1 + rand.Uint32N(9) {
 						ids = append(ids, object(1, first+n))
@@ -122,7 +122,7 @@ func TestWithAFullDiskCallsWaitForMemory(t *testing.T) {
 				t.Errorf("%d bytes: %v", size, err)
 			}
 		}
-		if _, err := s.Pin(t.Context(), []raygo.ObjectID{a, b}); !errors.Is(err, ErrOutOfDisk) {
+		if _, err := s.Pin(t.Context(), []model.ObjectID{a, b}); !errors.Is(err, ErrOutOfDisk) {
 			t.Errorf("twice the store: %v", err)
 		}
 		time.AfterFunc(10*time.Second, func() { s.Unpin(a) })

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/shmem"
 )
 
@@ -53,7 +53,7 @@ func (e *entry) makePages() bool {
 }
 
 // NeedsPages reports whether Prepare has work to do for an unwritten object.
-func (s *Store) NeedsPages(id raygo.ObjectID) bool {
+func (s *Store) NeedsPages(id model.ObjectID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.table.find(id)
@@ -63,7 +63,7 @@ func (s *Store) NeedsPages(id raygo.ObjectID) bool {
 // Prepare gives an object huge pages where it can, before another process writes it. That takes about as long as
 // the write. With all, it allocates the other pages too: a cgroup is charged for the pages that it touches first, and
 // the store's memory must not count against a writer's limit.
-func (s *Store) Prepare(id raygo.ObjectID, all bool) error {
+func (s *Store) Prepare(id model.ObjectID, all bool) error {
 	e, err := s.holdUnsealed(id, 0, 0)
 	if err != nil {
 		return fmt.Errorf("object %s: %w", id, err)

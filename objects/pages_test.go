@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/shmem"
 	"github.com/raygo/raygo/internal/testmode"
 )
@@ -58,7 +58,7 @@ func TestHugePagesAreCountedAndGivenBack(t *testing.T) {
 	s := runStore(t, Config{Limit: 31 * mib, Idle: 5 * time.Millisecond, HashWorkers: -1})
 	arena, _ := openJob(t, s, 1)
 	data := content(1, 6*mib)
-	write := func(id raygo.ObjectID, b []byte) error {
+	write := func(id model.ObjectID, b []byte) error {
 		x, err := s.Alloc(t.Context(), id, uint64(len(b)))
 		if err != nil {
 			return err

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // pinWait is a Pin that waits. Store.mu guards it until done is closed.
 type pinWait struct {
 	job *job // of the first of ids
-	ids []raygo.ObjectID
+	ids []model.ObjectID
 	// overflow is from Store.overflowTimer. After it has fired, overflows is set: then the objects that
 	// find no memory are restored into the overflow.
 	overflow  <-chan time.Time
@@ -27,14 +27,14 @@ type pinWait struct {
 }
 
 // TryPin pins all of the objects or none. It reports false if it would have to wait.
-func (s *Store) TryPin(ids []raygo.ObjectID) ([]Extent, bool) {
+func (s *Store) TryPin(ids []model.ObjectID) ([]Extent, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.tryPin(ids)
 }
 
 // tryPin is TryPin with mu held.
-func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
+func (s *Store) tryPin(ids []model.ObjectID) ([]Extent, bool) {
 	out := make([]Extent, len(ids))
 	for i, id := range ids {
 		e := s.table.find(id)
@@ -54,7 +54,7 @@ func (s *Store) tryPin(ids []raygo.ObjectID) ([]Extent, bool) {
 // an object stays where its Extent says. The Pins of a job are admitted in order
 // of arrival, each when there is room for all of it at once, but one whose objects
 // are all in memory goes ahead. A Pin that waits for long uses the job's overflow instead.
-func (s *Store) Pin(ctx context.Context, ids []raygo.ObjectID) ([]Extent, error) {
+func (s *Store) Pin(ctx context.Context, ids []model.ObjectID) ([]Extent, error) {
 	w, out, err := s.enqueuePin(ids, true)
 	if w != nil {
 		out, err = s.waitPin(ctx, w)
@@ -69,7 +69,7 @@ func (s *Store) Pin(ctx context.Context, ids []raygo.ObjectID) ([]Extent, error)
 }
 
 // pinInMemory waits for memory after all, because the overflow has failed with diskErr.
-func (s *Store) pinInMemory(ctx context.Context, ids []raygo.ObjectID, diskErr error) ([]Extent, error) {
+func (s *Store) pinInMemory(ctx context.Context, ids []model.ObjectID, diskErr error) ([]Extent, error) {
 	w, out, err := s.enqueuePin(ids, false)
 	switch {
 	case errors.Is(err, ErrTooLarge):
@@ -82,7 +82,7 @@ func (s *Store) pinInMemory(ctx context.Context, ids []raygo.ObjectID, diskErr e
 
 // enqueuePin pins the objects at once and returns their extents, or else queues the Pin and returns
 // that.
-func (s *Store) enqueuePin(ids []raygo.ObjectID, mayOverflow bool) (*pinWait, []Extent, error) {
+func (s *Store) enqueuePin(ids []model.ObjectID, mayOverflow bool) (*pinWait, []Extent, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if out, ok := s.tryPin(ids); ok {
@@ -187,7 +187,7 @@ func (s *Store) giveUpPin(w *pinWait, why func() error, always bool) {
 
 // Unpin gives back one pin of each object. Objects of closed jobs are passed over. An object whose range of the
 // arena's file is locked stays pinned until that lock ends.
-func (s *Store) Unpin(ids ...raygo.ObjectID) {
+func (s *Store) Unpin(ids ...model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // behaviour 162: tasks with arguments of 60 % of the store each run one after
@@ -16,7 +16,7 @@ import (
 func TestTwoLargeSetsDoNotThrash(t *testing.T) {
 	s := runStore(t, Config{Limit: 10 * mib, SpillDir: t.TempDir()})
 	openJob(t, s, 1)
-	var sets [2][]raygo.ObjectID
+	var sets [2][]model.ObjectID
 	for i := range uint32(12) {
 		put(t, s, object(1, i), content(i, mib))
 		sets[i/6] = append(sets[i/6], object(1, i))
@@ -98,12 +98,12 @@ func TestPinIsGivenUp(t *testing.T) {
 	pinOne(t, s, object(1, 2))
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := s.Pin(ctx, []raygo.ObjectID{object(1, 1)}); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := s.Pin(ctx, []model.ObjectID{object(1, 1)}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("pin without room: %v", err)
 	}
 	ended := make(chan error)
 	go func() {
-		_, err := s.Pin(context.Background(), []raygo.ObjectID{object(1, 1)})
+		_, err := s.Pin(context.Background(), []model.ObjectID{object(1, 1)})
 		ended <- err
 	}()
 	eventually(t, "a Pin that waits", func() bool { return s.Usage().Waiting == 1 })
@@ -139,13 +139,13 @@ func churn(t *testing.T, s *Store, job int) {
 			}
 		case 2:
 			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(draw.IntN(3000))*time.Microsecond)
-			if _, err := s.Pin(ctx, []raygo.ObjectID{object(job, k)}); err == nil {
+			if _, err := s.Pin(ctx, []model.ObjectID{object(job, k)}); err == nil {
 				s.Unpin(object(job, k))
 			}
 			cancel()
 		case 3:
 			l := have[draw.IntN(len(have))]
-			set := []raygo.ObjectID{object(job, k), object(job, l), object(job, k)}
+			set := []model.ObjectID{object(job, k), object(job, l), object(job, k)}
 			e := pinOne(t, s, set...)
 			checkArena(t, s, job, e[0], content(k, sizes[k]))
 			checkArena(t, s, job, e[1], content(l, sizes[l]))

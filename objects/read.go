@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Read copies bytes of a sealed object, starting at off. A spilled object is read from disk and
 // checked, but not restored. Read returns io.EOF at the end.
-func (s *Store) Read(ctx context.Context, id raygo.ObjectID, off int64, p []byte) (int, error) {
+func (s *Store) Read(ctx context.Context, id model.ObjectID, off int64, p []byte) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("read object %s: negative offset", id)
 	}

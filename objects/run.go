@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // punchStep is how much memory is given back at a time.
@@ -35,7 +35,7 @@ func (s *Store) stop() {
 	defer s.mu.Unlock()
 	s.done = true
 	s.allocator.failAllocs(ErrClosed, func(*allocWait) bool { return true })
-	s.allocator.failPins(ErrClosed, func(raygo.ObjectID) bool { return true })
+	s.allocator.failPins(ErrClosed, func(model.ObjectID) bool { return true })
 	for _, j := range s.table.jobs {
 		for _, e := range j.entries {
 			for len(e.waiters) > 0 {

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // filesOnDisk are the sizes of the files under a spill directory.
@@ -74,11 +74,11 @@ func TestRestoreAndStream(t *testing.T) {
 	if info, _ := s.Info(object(1, 1)); !bytes.Equal(got, b) || info.State != Spilled {
 		t.Errorf("read %d bytes, then %+v", len(got), info)
 	}
-	if _, ok := s.TryPin([]raygo.ObjectID{object(1, 1)}); ok {
+	if _, ok := s.TryPin([]model.ObjectID{object(1, 1)}); ok {
 		t.Error("TryPin of a spilled object worked")
 	}
 	checkArena(t, s, 1, pinOne(t, s, object(1, 1))[0], b)
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{object(1, 1), object(1, 2)}); !errors.Is(err, ErrTooLarge) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{object(1, 1), object(1, 2)}); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("pin of 6 MiB in 4: %v", err)
 	}
 	s.Unpin(object(1, 1))
@@ -199,7 +199,7 @@ func TestGetWhileSpilling(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- s.putBytes(context.Background(), object(1, 3), content(3, mib)) }()
 	<-writing
-	e, ok := s.TryPin([]raygo.ObjectID{object(1, 1)})
+	e, ok := s.TryPin([]model.ObjectID{object(1, 1)})
 	if !ok {
 		t.Fatal("an object that is being spilled cannot be pinned")
 	}

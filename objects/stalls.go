@@ -3,15 +3,15 @@ package objects
 import (
 	"maps"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // stall counts a call of a job as waiting for the disk, until end is called. s.mu must not be held.
-func (s *Store) stall(id raygo.JobID) (end func()) {
+func (s *Store) stall(id model.JobID) (end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stalled == nil {
-		s.stalled = map[raygo.JobID]int{}
+		s.stalled = map[model.JobID]int{}
 	}
 	s.stalled[id]++
 	return func() {
@@ -25,14 +25,14 @@ func (s *Store) stall(id raygo.JobID) (end func()) {
 }
 
 // Stalled counts, for each job, the calls that wait for room, or for spilled objects to be read back.
-func (s *Store) Stalled() map[raygo.JobID]int {
+func (s *Store) Stalled() map[model.JobID]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.stalled)
 }
 
 // SpilledIDs lists up to most of the objects that Info reports as Spilled.
-func (s *Store) SpilledIDs(most int) (ids []raygo.ObjectID) {
+func (s *Store) SpilledIDs(most int) (ids []model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.table.spilled+s.table.mapped == 0 {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Store holds the bytes of large objects. All methods are safe for concurrent use, and those
@@ -28,7 +28,7 @@ type Store struct {
 	drafts atomic.Uint32 // how many IDs Draft has handed out
 
 	// stalled counts the calls of each job that wait for the disk. mu guards it.
-	stalled map[raygo.JobID]int
+	stalled map[model.JobID]int
 	// inherited has the objects on which the store holds a pin for forked children. It is nil unless a timer
 	// watches them. mu guards it.
 	inherited map[*entry]struct{}
@@ -61,7 +61,7 @@ type Usage struct {
 	Objects  int   // objects, wherever they are
 	Waiting  int   // calls that wait for room
 
-	Most      raygo.JobID // the job with the most bytes that cannot be evicted now
+	Most      model.JobID // the job with the most bytes that cannot be evicted now
 	MostBytes int64
 
 	SpilledEver   int64 // bytes written to disk
@@ -94,7 +94,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.mem = &memory{}
 	s.files = &spillFiles{shared: s.shared}
-	s.table = &table{shared: s.shared, mem: s.mem, files: s.files, jobs: map[raygo.JobID]*job{}}
+	s.table = &table{shared: s.shared, mem: s.mem, files: s.files, jobs: map[model.JobID]*job{}}
 	s.allocator = &allocator{shared: s.shared, mem: s.mem, files: s.files, table: s.table}
 	s.hasher = &hasher{shared: s.shared, table: s.table, allocator: s.allocator, wake: make(chan struct{}, 1)}
 	s.spiller = &spiller{shared: s.shared, mem: s.mem, files: s.files, table: s.table, allocator: s.allocator}
@@ -114,7 +114,7 @@ func (s *Store) SpillPath() string {
 
 // OpenJob makes the job's arena, or finds it. The file stays the Store's: the
 // caller may pass it on and must not close it.
-func (s *Store) OpenJob(id raygo.JobID) (arena *os.File, size uint64, err error) {
+func (s *Store) OpenJob(id model.JobID) (arena *os.File, size uint64, err error) {
 	if j, err := s.findJob(id); err == nil {
 		return j.arena, s.cfg.ArenaSize, nil
 	}
@@ -134,12 +134,12 @@ func (s *Store) OpenJob(id raygo.JobID) (arena *os.File, size uint64, err error)
 		return j.arena, s.cfg.ArenaSize, nil
 	}
 	s.table.jobs[id] = &job{
-		id: id, arena: f, overflow: over, ranges: newRanges(s.cfg.ArenaSize), entries: map[raygo.ObjectID]*entry{},
+		id: id, arena: f, overflow: over, ranges: newRanges(s.cfg.ArenaSize), entries: map[model.ObjectID]*entry{},
 	}
 	return f, s.cfg.ArenaSize, nil
 }
 
-func (s *Store) findJob(id raygo.JobID) (*job, error) {
+func (s *Store) findJob(id model.JobID) (*job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if j := s.table.jobs[id]; j != nil {
@@ -150,7 +150,7 @@ func (s *Store) findJob(id raygo.JobID) (*job, error) {
 
 // CloseJob forgets the job's objects, pinned ones too, and fails whoever waits for room for them.
 // Memory and spill files are freed in the background.
-func (s *Store) CloseJob(id raygo.JobID) {
+func (s *Store) CloseJob(id model.JobID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id]
@@ -169,13 +169,13 @@ func (s *Store) CloseJob(id raygo.JobID) {
 	for _, e := range j.entries {
 		s.table.forget(e)
 	}
-	s.allocator.failPins(err, func(o raygo.ObjectID) bool { return o.Job() == id })
+	s.allocator.failPins(err, func(o model.ObjectID) bool { return o.Job() == id })
 	s.mem.closeJob(j)
 	s.allocator.advance()
 }
 
 // Info describes an object; ok is false if the store does not have it.
-func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
+func (s *Store) Info(id model.ObjectID) (info Info, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.table.find(id)
@@ -195,7 +195,7 @@ func (s *Store) Info(id raygo.ObjectID) (info Info, ok bool) {
 }
 
 // Waits reports whether any call of a job waits for room.
-func (s *Store) Waits(id raygo.JobID) bool {
+func (s *Store) Waits(id model.JobID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	j := s.table.jobs[id]

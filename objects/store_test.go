@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const kib, mib = 1 << 10, 1 << 20
@@ -55,10 +55,10 @@ func TestDelete(t *testing.T) {
 	put(t, s, id, b)
 	e := pinOne(t, s, id)[0]
 	s.Delete(id)
-	if _, ok := s.TryPin([]raygo.ObjectID{id}); ok {
+	if _, ok := s.TryPin([]model.ObjectID{id}); ok {
 		t.Error("a deleted object was pinned")
 	}
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{id}); !errors.Is(err, ErrNotFound) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{id}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("pin of a deleted object: %v", err)
 	}
 	if err := s.putBytes(t.Context(), id, b); !errors.Is(err, ErrExists) ||
@@ -208,7 +208,7 @@ func TestCallsOutOfOrder(t *testing.T) {
 	if _, ok := s.TryAlloc(id, 10); !ok {
 		t.Fatal("no room")
 	}
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{id}); !errors.Is(err, ErrNotSealed) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{id}); !errors.Is(err, ErrNotSealed) {
 		t.Errorf("pin before seal: %v", err)
 	}
 	if _, err := s.CID(t.Context(), id); !errors.Is(err, ErrNotSealed) {
@@ -261,8 +261,8 @@ func TestDeleteStopsHash(t *testing.T) {
 
 // behaviour 161: copies of what other peers have go first and are never spilled.
 func TestCopiesGoFirst(t *testing.T) {
-	gone := make(chan []raygo.ObjectID, 10)
-	s := runStore(t, Config{Limit: 4 * mib, SpillDir: t.TempDir(), Dropped: func(ids []raygo.ObjectID) { gone <- ids }})
+	gone := make(chan []model.ObjectID, 10)
+	s := runStore(t, Config{Limit: 4 * mib, SpillDir: t.TempDir(), Dropped: func(ids []model.ObjectID) { gone <- ids }})
 	openJob(t, s, 1)
 	put(t, s, object(1, 1), content(1, mib)) // older, but its only copy
 	put(t, s, object(1, 2), content(2, mib))
@@ -274,7 +274,7 @@ func TestCopiesGoFirst(t *testing.T) {
 	if u := s.Usage(); u.SpilledEver != 0 || u.Objects != 2 {
 		t.Errorf("usage %+v", u)
 	}
-	if _, err := s.Pin(t.Context(), []raygo.ObjectID{object(1, 2)}); !errors.Is(err, ErrNotFound) {
+	if _, err := s.Pin(t.Context(), []model.ObjectID{object(1, 2)}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("pin of a dropped copy: %v", err)
 	}
 	checkBooks(t, s)

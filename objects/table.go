@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // table holds the objects of all jobs, and knows which can be evicted and in what order.
@@ -15,7 +15,7 @@ type table struct {
 	mem   *memory
 	files *spillFiles
 
-	jobs map[raygo.JobID]*job
+	jobs map[model.JobID]*job
 
 	// committed counts the bytes that eviction cannot free: those of the unevictable entries (see
 	// recount), and those promised to admitted requests. left says how far it may grow. pinned and
@@ -35,12 +35,12 @@ type table struct {
 	// unnamed has the entries that wait for the hasher, the oldest first.
 	unnamed list.List
 
-	dropped []raygo.ObjectID // evicted copies that Config.Dropped has not been told of
+	dropped []model.ObjectID // evicted copies that Config.Dropped has not been told of
 	hashed  int64            // objects hashed so far
 }
 
 // find returns an object's entry, or nil if there is none or it is deleted.
-func (t *table) find(id raygo.ObjectID) *entry {
+func (t *table) find(id model.ObjectID) *entry {
 	if j := t.jobs[id.Job()]; j != nil {
 		if e := j.entries[id]; e != nil && !e.deleted {
 			return e
@@ -50,7 +50,7 @@ func (t *table) find(id raygo.ObjectID) *entry {
 }
 
 // sealed finds an entry that may be read.
-func (t *table) sealed(id raygo.ObjectID) (*entry, error) {
+func (t *table) sealed(id model.ObjectID) (*entry, error) {
 	e := t.find(id)
 	switch {
 	case e == nil:
@@ -70,7 +70,7 @@ func (t *table) leaveUnnamed(e *entry) {
 }
 
 // unsealed finds an entry that is being written, or a complete draft.
-func (t *table) unsealed(id raygo.ObjectID) (*entry, error) {
+func (t *table) unsealed(id model.ObjectID) (*entry, error) {
 	j := t.jobs[id.Job()]
 	if j == nil {
 		return nil, ErrNoJob
@@ -86,7 +86,7 @@ func (t *table) unsealed(id raygo.ObjectID) (*entry, error) {
 }
 
 // revive finds a sealed object. If it was deleted but is still in use, revive undoes the deletion.
-func (t *table) revive(id raygo.ObjectID) *entry {
+func (t *table) revive(id model.ObjectID) *entry {
 	j := t.jobs[id.Job()]
 	if j == nil {
 		return nil
@@ -122,8 +122,8 @@ func (t *table) dropIfDamaged(e *entry) bool {
 
 // sizeOf returns the bytes that a set of objects takes in memory. fresh is the part that is not
 // committed yet.
-func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
-	seen := make(map[raygo.ObjectID]bool, len(ids))
+func (t *table) sizeOf(ids []model.ObjectID) (fresh, total int64, err error) {
+	seen := make(map[model.ObjectID]bool, len(ids))
 	for _, id := range ids {
 		if seen[id] {
 			continue
@@ -144,7 +144,7 @@ func (t *table) sizeOf(ids []raygo.ObjectID) (fresh, total int64, err error) {
 }
 
 // resident returns the bytes of those objects that are in memory and not committed. They all exist.
-func (t *table) resident(ids []raygo.ObjectID) (bytes int64) {
+func (t *table) resident(ids []model.ObjectID) (bytes int64) {
 	for _, id := range ids {
 		if e := t.find(id); e.state != Spilled && !e.unevictable {
 			bytes += e.pages()
@@ -155,7 +155,7 @@ func (t *table) resident(ids []raygo.ObjectID) (bytes int64) {
 
 // addWriting makes the entry of an object that is about to be written. The caller has already counted its
 // bytes in committed, and allocated its range. cold says that the pages of that range are untouched.
-func (t *table) addWriting(j *job, id raygo.ObjectID, size uint64, ext Extent, g *growth) *entry {
+func (t *table) addWriting(j *job, id model.ObjectID, size uint64, ext Extent, g *growth) *entry {
 	e := &entry{id: id, job: j, size: size, ext: ext, growth: g}
 	t.add(e)
 	return e
@@ -180,7 +180,7 @@ func (t *table) endWriting(e *entry) {
 }
 
 // rename gives a draft the name of its object.
-func (t *table) rename(e *entry, id raygo.ObjectID) error {
+func (t *table) rename(e *entry, id model.ObjectID) error {
 	switch old := e.job.entries[id]; {
 	case old == e:
 		return nil

@@ -7,11 +7,11 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // WriteUnsealed writes into an unsealed object, like io.WriterAt.
-func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error) {
+func (s *Store) WriteUnsealed(id model.ObjectID, p []byte, off int64) (int, error) {
 	e, err := s.holdUnsealed(id, off, len(p))
 	if err != nil {
 		return 0, fmt.Errorf("write object %s: %w", id, err)
@@ -26,7 +26,7 @@ func (s *Store) WriteUnsealed(id raygo.ObjectID, p []byte, off int64) (int, erro
 
 // ReadUnsealed reads what WriteUnsealed wrote, as io.ReaderAt does. Bytes that were not written yet
 // are undefined.
-func (s *Store) ReadUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error) {
+func (s *Store) ReadUnsealed(id model.ObjectID, p []byte, off int64) (int, error) {
 	e, err := s.holdUnsealed(id, off, len(p))
 	if err != nil {
 		return 0, fmt.Errorf("read object %s: %w", id, err)
@@ -40,7 +40,7 @@ func (s *Store) ReadUnsealed(id raygo.ObjectID, p []byte, off int64) (int, error
 }
 
 // holdUnsealed finds an object that is being written and keeps its range.
-func (s *Store) holdUnsealed(id raygo.ObjectID, off int64, n int) (*entry, error) {
+func (s *Store) holdUnsealed(id model.ObjectID, off int64, n int) (*entry, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.table.find(id)
@@ -68,7 +68,7 @@ func (s *Store) release(e *entry) {
 // first, and dropped instead of spilled. If m has digests, the caller has verified the bytes
 // against them. The object starts with the given number of pins. The error is ErrExists if the
 // object was made here meanwhile.
-func (s *Store) SealCopy(draft, id raygo.ObjectID, m Manifest, pins int) error {
+func (s *Store) SealCopy(draft, id model.ObjectID, m Manifest, pins int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, err := s.table.unsealed(draft)

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A copy of another peer's object is written piece by piece, seen by nobody
@@ -38,7 +38,7 @@ func TestACopyIsSeenWhenItIsSealed(t *testing.T) {
 			t.Errorf("read other bytes, %v", err)
 		}
 	}
-	if _, ok := s.TryPin([]raygo.ObjectID{id}); ok {
+	if _, ok := s.TryPin([]model.ObjectID{id}); ok {
 		t.Error("pinned before it was sealed")
 	}
 	if _, err := s.Read(t.Context(), id, 0, make([]byte, 1)); !errors.Is(err, ErrNotSealed) {

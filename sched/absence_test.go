@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -214,10 +214,10 @@ func TestActorsEndWithAnOwnerThatIsGone(t *testing.T) {
 func TestPlainTasksDoNotWaitForAPeerWithActors(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, c *counters, _ func()) {
 		owner := c.sites[0]
-		there := func(retries int) raygo.Options {
-			return opts(func(o *raygo.Options) {
+		there := func(retries int) model.Options {
+			return opts(func(o *model.Options) {
 				o.CPU, o.MaxRetries = 0, retries
-				o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "p1", Soft: true}
+				o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: "p1", Soft: true}
 			})
 		}
 		made := owner.submit(owner.define("big", &kind{big: 1 << 20}, there(1)))
@@ -253,8 +253,8 @@ func TestAProcessThatIsCutOffIsHeldBack(t *testing.T) {
 			t.Fatal("it may go on calling")
 		}
 		s.step(&msg.Submit{
-			Task: raygo.NewTaskID(s.job, s.driver, s.seq), Class: add, Proc: s.driver, Args: make([]byte, 1<<20),
-			Nested: []raygo.ObjectID{handleOf(c.actor)},
+			Task: model.NewTaskID(s.job, s.driver, s.seq), Class: add, Proc: s.driver, Args: make([]byte, 1<<20),
+			Nested: []model.ObjectID{handleOf(c.actor)},
 		})
 	}
 	c.run(11 * time.Second)
@@ -266,7 +266,7 @@ func TestAProcessThatIsCutOffIsHeldBack(t *testing.T) {
 func TestAGroupOutlastsABrokenLink(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	s := tw.sites[0].start()
-	id := s.reserve(raygo.GroupStrictSpread, 3, 2)
+	id := s.reserve(model.GroupStrictSpread, 3, 2)
 	inside := s.submit(s.defineIn("f", 10*time.Second, id, 1))
 	tw.run(time.Second)
 	before := s.groupView(id)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -19,12 +19,12 @@ type count struct{ incarnation, n int }
 // counters is a cluster with one counter actor, which restarts without end.
 type counters struct {
 	*cluster
-	actor   raygo.TaskID
+	actor   model.TaskID
 	add     *kind
 	state   map[process]*count
-	last    map[raygo.ProcID]uint32 // of each caller, the last call that has run
+	last    map[model.ProcID]uint32 // of each caller, the last call that has run
 	history []porcupine.Operation
-	open    map[raygo.ObjectID]*site // calls without an answer
+	open    map[model.ObjectID]*site // calls without an answer
 }
 
 type process struct {
@@ -33,18 +33,18 @@ type process struct {
 }
 
 func newCounters(t *testing.T, owner func(*site) *site) *counters {
-	return newCountersWith(t, raygo.ActorOptions{}, owner)
+	return newCountersWith(t, model.ActorOptions{}, owner)
 }
 
-func newCountersWith(t *testing.T, options raygo.ActorOptions, owner func(*site) *site) *counters {
+func newCountersWith(t *testing.T, options model.ActorOptions, owner func(*site) *site) *counters {
 	c := &counters{
-		cluster: newCluster(t, 5, 2), state: map[process]*count{}, last: map[raygo.ProcID]uint32{},
-		open: map[raygo.ObjectID]*site{},
+		cluster: newCluster(t, 5, 2), state: map[process]*count{}, last: map[model.ProcID]uint32{},
+		open: map[model.ObjectID]*site{},
 	}
 	first := owner(c.sites[0])
 	c.run(time.Second)
 	creation := actorOpts(-1, options)
-	creation.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: c.sites[1].id, Soft: true}
+	creation.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: c.sites[1].id, Soft: true}
 	c.actor = first.submit(first.define("new", &kind{do: func(s *site, e *msg.Execute) {
 		delete(s.queues, e.Worker) // its calls do not wait for it
 		c.state[process{s, e.Worker}] = &count{incarnation: int(e.Attempt)}
@@ -70,17 +70,17 @@ func newCountersWith(t *testing.T, options raygo.ActorOptions, owner func(*site)
 // caller makes a program at a site that calls the counter, now and then with an unready argument.
 func (c *counters) caller(s *site, rng *rand.Rand) func() {
 	add := s.define("add", c.add, methodOpts(0))
-	slow := s.define("slow", &kind{run: 20 * time.Millisecond}, opts(func(o *raygo.Options) { o.MaxRetries = -1 }))
+	slow := s.define("slow", &kind{run: 20 * time.Millisecond}, opts(func(o *model.Options) { o.MaxRetries = -1 }))
 	return func() {
 		if s.dead || !s.attachedTo(c.actor.Job()) {
 			return
 		}
-		e := &msg.Submit{Class: add, Proc: s.driver, Nested: []raygo.ObjectID{handleOf(c.actor)}}
+		e := &msg.Submit{Class: add, Proc: s.driver, Nested: []model.ObjectID{handleOf(c.actor)}}
 		if rng.IntN(10) == 0 {
-			e.Deps = []raygo.ObjectID{s.submit(slow)}
+			e.Deps = []model.ObjectID{s.submit(slow)}
 		}
 		s.seq++
-		e.Task = raygo.NewTaskID(s.job, s.driver, s.seq)
+		e.Task = model.NewTaskID(s.job, s.driver, s.seq)
 		result, from := e.Task.Object(0), c.now
 		c.open[result] = s
 		s.waits[result] = func(v msg.Value) {
@@ -89,7 +89,7 @@ func (c *counters) caller(s *site, rng *rand.Rand) func() {
 			if _, err := fmt.Sscan(string(v.Bytes), &answer.incarnation, &answer.n); err == nil {
 				op := porcupine.Operation{Call: from.UnixNano(), Output: answer, Return: c.now.UnixNano()}
 				c.history = append(c.history, op)
-			} else if v.Code != raygo.CodeActorUnavailable {
+			} else if v.Code != model.CodeActorUnavailable {
 				c.t.Fatalf("call %s has failed: %v", e.Task, v.Failure)
 			}
 		}
@@ -206,7 +206,7 @@ func TestACounterOutlivesItsMachine(t *testing.T) {
 	if last := c.history[len(c.history)-1].Output; last != (count{incarnation: 1, n: 6}) {
 		t.Fatalf("the last answer is %+v", last)
 	}
-	held := []raygo.ObjectID{c.actor.Object(0), handleOf(c.actor)}
+	held := []model.ObjectID{c.actor.Object(0), handleOf(c.actor)}
 	c.sites[0].step(&msg.Release{Proc: c.sites[0].driver, Objects: held})
 	c.run(time.Minute)
 	for _, s := range c.sites {

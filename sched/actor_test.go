@@ -8,25 +8,25 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
-func actorOpts(restarts int, a raygo.ActorOptions) raygo.Options {
+func actorOpts(restarts int, a model.ActorOptions) model.Options {
 	a.Class = "Counter"
-	return raygo.Options{CPU: raygo.Unit, MaxRetries: restarts, NumReturns: 1, Actor: &a}
+	return model.Options{CPU: model.Unit, MaxRetries: restarts, NumReturns: 1, Actor: &a}
 }
 
-func methodOpts(retries int) raygo.Options {
-	return raygo.Options{MaxRetries: retries, NumReturns: 1, Method: &raygo.MethodOptions{}}
+func methodOpts(retries int) model.Options {
+	return model.Options{MaxRetries: retries, NumReturns: 1, Method: &model.MethodOptions{}}
 }
 
-func handleOf(actor raygo.TaskID) raygo.ObjectID { return actor.Object(raygo.HandleIndex) }
+func handleOf(actor model.TaskID) model.ObjectID { return actor.Object(model.HandleIndex) }
 
-func on(actor raygo.TaskID) func(*msg.Submit) {
-	return func(e *msg.Submit) { e.Nested = []raygo.ObjectID{handleOf(actor)} }
+func on(actor model.TaskID) func(*msg.Submit) {
+	return func(e *msg.Submit) { e.Nested = []model.ObjectID{handleOf(actor)} }
 }
 
 // idleActor is a constructor that returns at once, in a cluster.
@@ -35,14 +35,14 @@ var idleActor = &kind{do: func(s *site, e *msg.Execute) {
 	s.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
 }}
 
-func (s *sim) constructed(actor raygo.TaskID) {
+func (s *sim) constructed(actor model.TaskID) {
 	s.t.Helper()
 	e := s.exec(actor)
 	s.one(&msg.Yield{Worker: e.Worker, Task: actor, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
 }
 
 // actor makes one that is alive, and of which the driver has only the handle.
-func (s *sim) actor(restarts int, a raygo.ActorOptions, set ...func(*msg.Submit)) raygo.TaskID {
+func (s *sim) actor(restarts int, a model.ActorOptions, set ...func(*msg.Submit)) model.TaskID {
 	s.t.Helper()
 	id := s.submit(s.define(actorOpts(restarts, a)), set...)
 	s.release(id.Object(0))
@@ -50,25 +50,25 @@ func (s *sim) actor(restarts int, a raygo.ActorOptions, set ...func(*msg.Submit)
 	return id
 }
 
-func (s *sim) ask(r raygo.Request, set ...func(*msg.Submit)) raygo.ObjectID {
-	return s.submit(s.define(raygo.Options{NumReturns: 1, Request: &r}), set...).Object(0)
+func (s *sim) ask(r model.Request, set ...func(*msg.Submit)) model.ObjectID {
+	return s.submit(s.define(model.Options{NumReturns: 1, Request: &r}), set...).Object(0)
 }
 
-func (s *sim) says(call raygo.TaskID, code raygo.Code, text string) {
+func (s *sim) says(call model.TaskID, code model.Code, text string) {
 	s.t.Helper()
 	if f := s.failed(call.Object(0), code).Failure; !strings.Contains(f.Message, text) {
 		s.t.Fatalf("the failure says %q, want %q in it", f.Message, text)
 	}
 }
 
-func (s *sim) actorState(id raygo.TaskID) string {
+func (s *sim) actorState(id model.TaskID) string {
 	v, _ := s.c.Actor(id)
 	return v.State
 }
 
 func TestAnActorLivesAsLongAsItsHandleAndItsCalls(t *testing.T) {
 	s := newSim(t, 2)
-	a, add := s.submit(s.define(actorOpts(0, raygo.ActorOptions{}))), s.define(methodOpts(0))
+	a, add := s.submit(s.define(actorOpts(0, model.ActorOptions{}))), s.define(methodOpts(0))
 	call := s.submit(add, on(a))
 	s.release(a.Object(0), handleOf(a))
 	s.expect("calls before the constructor has returned", len(s.order), 1)
@@ -78,112 +78,112 @@ func TestAnActorLivesAsLongAsItsHandleAndItsCalls(t *testing.T) {
 	s.ok(call, "1")
 	s.value(call.Object(0), "1")
 	s.expect("asked to end", len(find[*msg.Stop](s.last)), 1)
-	s.result(a, raygo.StatusOK)
+	s.result(a, model.StatusOK)
 	s.release(call.Object(0))
 	s.free()
 	s.expect("records", s.c.jobs[s.job].records(), job.Records{})
 	s.expect("finished and failed", [2]int{s.c.Jobs()[0].Finished, s.c.Jobs()[0].Failed}, [2]int{2, 0})
-	s.says(s.submit(add, on(a)), raygo.CodeActorDied, "no handle")
+	s.says(s.submit(add, on(a)), model.CodeActorDied, "no handle")
 }
 
 func TestAnActorWithoutAHandleRunsItsConstructor(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(actorOpts(0, raygo.ActorOptions{}))
+	cl := s.define(actorOpts(0, model.ActorOptions{}))
 	quick, unplaced := s.submit(cl), s.submit(cl)
 	s.release(quick.Object(0), handleOf(quick), unplaced.Object(0), handleOf(unplaced))
 	s.expect("stopped early", len(find[*msg.Stop](s.all)), 0)
 	s.constructed(quick)
 	s.expect("stopped", len(find[*msg.Stop](s.last)), 1)
 	s.tick(owner.UnwantedWait)
-	s.tick(raygo.ActorShutdown) // it has ignored the request
+	s.tick(model.ActorShutdown) // it has ignored the request
 	s.free()
-	s.expect("constructors", s.order, []raygo.TaskID{quick})
+	s.expect("constructors", s.order, []model.TaskID{quick})
 }
 
 func TestAnUnreadyArgumentHoldsBackOnlyItsCaller(t *testing.T) {
 	s := newSim(t, 3)
-	a, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	a, add := s.actor(0, model.ActorOptions{}), s.define(methodOpts(0))
 	slow := s.submit(s.define(opts()))
 	first, second := s.submit(add, on(a), deps(slow)), s.submit(add, on(a))
-	other := s.submit(add, on(a), s.child(slow), func(e *msg.Submit) { e.Task = raygo.NewTaskID(s.job, e.Proc, 1) })
+	other := s.submit(add, on(a), s.child(slow), func(e *msg.Submit) { e.Task = model.NewTaskID(s.job, e.Proc, 1) })
 	s.ok(slow, "x")
-	s.expect("order", s.order, []raygo.TaskID{a, slow, other, first, second})
+	s.expect("order", s.order, []model.TaskID{a, slow, other, first, second})
 }
 
 func TestACrashRestartsAnActorAndRunsNoCallTwice(t *testing.T) {
 	s := newSim(t, 1)
-	a := s.actor(1, raygo.ActorOptions{})
+	a := s.actor(1, model.ActorOptions{})
 	once, again := s.define(methodOpts(0)), s.define(methodOpts(1))
 	dying, behind := s.submit(once, on(a)), s.submit(again, on(a))
 	s.crash(s.exec(a).Worker, "signal: killed")
-	s.says(dying, raygo.CodeActorUnavailable, "signal: killed")
+	s.says(dying, model.CodeActorUnavailable, "signal: killed")
 	s.expect("state", s.actorState(a), msg.ActorRestarting)
 	s.expect("attempt", s.exec(a).Attempt, uint32(1))
 
 	impatient := s.submit(once, on(a))
 	s.tick(owner.RestartWait)
-	s.says(impatient, raygo.CodeActorUnavailable, "has not run")
+	s.says(impatient, model.CodeActorUnavailable, "has not run")
 	late := s.submit(once, on(a))
 	s.order = nil
 	s.constructed(a)
-	s.expect("order", s.order, []raygo.TaskID{behind, late})
+	s.expect("order", s.order, []model.TaskID{behind, late})
 	s.expect("tries of a call that had not begun", s.exec(behind).Attempt, uint32(0))
 
 	s.crash(s.exec(a).Worker, "exit status 3")
-	s.says(behind, raygo.CodeActorDied, "exit status 3")
-	s.says(s.submit(once, on(a)), raygo.CodeActorDied, "used up its 1 restart")
+	s.says(behind, model.CodeActorDied, "exit status 3")
+	s.says(s.submit(once, on(a)), model.CodeActorDied, "used up its 1 restart")
 	s.free()
 }
 
 func TestTheCallThatRanAtACrashUsesUpARetry(t *testing.T) {
 	s := newSim(t, 1)
-	a := s.actor(-1, raygo.ActorOptions{})
+	a := s.actor(-1, model.ActorOptions{})
 	call := s.submit(s.define(methodOpts(1)), on(a))
 	s.crash(s.exec(a).Worker, "signal: killed")
 	s.constructed(a)
 	s.expect("attempt", s.exec(call).Attempt, uint32(1))
 	s.crash(s.exec(a).Worker, "signal: killed")
-	s.says(call, raygo.CodeActorUnavailable, "signal: killed")
+	s.says(call, model.CodeActorUnavailable, "signal: killed")
 }
 
 func TestAFailedConstructorIsTheCauseOfDeath(t *testing.T) {
 	s := newSim(t, 1)
-	a := s.submit(s.define(actorOpts(3, raygo.ActorOptions{})))
+	a := s.submit(s.define(actorOpts(3, model.ActorOptions{})))
 	call := s.submit(s.define(methodOpts(-1)), on(a))
 	s.fail(a, "traceback")
-	s.expect("inner", string(s.failed(call.Object(0), raygo.CodeActorDied).Failure.Inner), "traceback")
+	s.expect("inner", string(s.failed(call.Object(0), model.CodeActorDied).Failure.Inner), "traceback")
 	s.free()
 }
 
 func TestNamesAndKills(t *testing.T) {
 	s := newSim(t, 2)
-	named := raygo.ActorOptions{Name: "n", KeepAlive: true, Meta: []byte("meta")}
+	named := model.ActorOptions{Name: "n", KeepAlive: true, Meta: []byte("meta")}
 	a := s.actor(1, named)
 	s.release(handleOf(a))
-	s.failed(s.submit(s.define(actorOpts(0, named))).Object(0), raygo.CodeNameTaken)
+	s.failed(s.submit(s.define(actorOpts(0, named))).Object(0), model.CodeNameTaken)
 	named.GetIfExists = true
-	same, found := s.submit(s.define(actorOpts(0, named))), s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n"})
+	same, found := s.submit(s.define(actorOpts(0, named))), s.ask(model.Request{Op: model.OpFindActor, Name: "n"})
 	s.value(same.Object(0), string(a[:])+"meta")
 	s.value(found, string(a[:])+"meta")
-	s.failed(s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n", Namespace: "other"}), raygo.CodeNoActor)
-	s.value(s.ask(raygo.Request{Op: raygo.OpNamedActors}), "\x00\x00\x01\x00n")
+	s.failed(s.ask(model.Request{Op: model.OpFindActor, Name: "n", Namespace: "other"}), model.CodeNoActor)
+	s.value(s.ask(model.Request{Op: model.OpNamedActors}), "\x00\x00\x01\x00n")
 
-	s.ask(raygo.Request{Op: raygo.OpRestartActor}, on(a))
+	s.ask(model.Request{Op: model.OpRestartActor}, on(a))
 	s.constructed(a)
 	call := s.submit(s.define(methodOpts(-1)), on(a))
-	s.ask(raygo.Request{Op: raygo.OpKillActor}, on(a))
-	s.says(call, raygo.CodeActorDied, "killed by the driver")
-	s.says(call, raygo.CodeActorDied, `actor Counter "n"`)
-	s.failed(s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "n"}), raygo.CodeNoActor)
+	s.ask(model.Request{Op: model.OpKillActor}, on(a))
+	s.says(call, model.CodeActorDied, "killed by the driver")
+	s.says(call, model.CodeActorDied, `actor Counter "n"`)
+	s.failed(s.ask(model.Request{Op: model.OpFindActor, Name: "n"}), model.CodeNoActor)
 	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 1)
 	s.free()
 }
 
 func TestAnActorEndsWithTheActorThatMadeIt(t *testing.T) {
 	s := newSim(t, 3)
-	parent := s.actor(1, raygo.ActorOptions{})
-	child := s.actor(5, raygo.ActorOptions{}, s.child(parent))
-	kept := s.actor(0, raygo.ActorOptions{KeepAlive: true}, s.child(parent))
+	parent := s.actor(1, model.ActorOptions{})
+	child := s.actor(5, model.ActorOptions{}, s.child(parent))
+	kept := s.actor(0, model.ActorOptions{KeepAlive: true}, s.child(parent))
 	s.borrow(handleOf(child))
 	s.crash(s.exec(parent).Worker, "exit status 1")
 	s.expect("child", s.actorState(child), msg.ActorDead)
@@ -192,7 +192,7 @@ func TestAnActorEndsWithTheActorThatMadeIt(t *testing.T) {
 
 func TestAFailureCancelsNeitherCallsNorWhatTheyStarted(t *testing.T) {
 	s := newSim(t, 3)
-	a, f := s.actor(0, raygo.ActorOptions{}), s.define(opts())
+	a, f := s.actor(0, model.ActorOptions{}), s.define(opts())
 	caller := s.submit(f)
 	call := s.submit(s.define(methodOpts(0)), on(a), s.child(caller))
 	s.submit(f, s.child(call))
@@ -204,7 +204,7 @@ func TestAFailureCancelsNeitherCallsNorWhatTheyStarted(t *testing.T) {
 func TestACancelReachesWhatACallSubmitsBeforeItStops(t *testing.T) {
 	for _, recursive := range []bool{true, false} {
 		s := newSim(t, 3)
-		call := s.submit(s.define(methodOpts(0)), on(s.actor(0, raygo.ActorOptions{})))
+		call := s.submit(s.define(methodOpts(0)), on(s.actor(0, model.ActorOptions{})))
 		s.cancel(1, call, false, recursive)
 		late := s.submit(s.define(opts()), s.child(call))
 		s.fail(call, "interrupted")
@@ -215,30 +215,30 @@ func TestACancelReachesWhatACallSubmitsBeforeItStops(t *testing.T) {
 
 func TestCancelAndTimeoutLeaveTheActorAlive(t *testing.T) {
 	s := newSim(t, 1)
-	a, timed := s.actor(0, raygo.ActorOptions{}), methodOpts(0)
+	a, timed := s.actor(0, model.ActorOptions{}), methodOpts(0)
 	timed.Timeout = time.Second
 	stuck, queued := s.submit(s.define(timed), on(a)), s.submit(s.define(methodOpts(0)), on(a))
 	s.cancel(1, queued, true, true)
-	s.result(queued, raygo.StatusNotStarted)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.result(queued, model.StatusNotStarted)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
 	s.tick(time.Minute)
-	s.failed(stuck.Object(0), raygo.CodeTaskTimeout)
+	s.failed(stuck.Object(0), model.CodeTaskTimeout)
 	s.ok(stuck, "late")
 	s.expect("state", s.actorState(a), msg.ActorAlive)
 	s.cancel(2, a, false, false)
-	s.expect("outcome of cancelling the actor", s.outcome[2], raygo.CancelStopped)
+	s.expect("outcome of cancelling the actor", s.outcome[2], model.CancelStopped)
 	s.free()
 }
 
 func TestAFullMailboxHoldsBackOnlyCallsOfThatActor(t *testing.T) {
 	s := newSim(t, 2)
-	stuck, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	stuck, add := s.actor(0, model.ActorOptions{}), s.define(methodOpts(0))
 	args := bytes.Repeat([]byte{1}, owner.MailboxBytes/4)
-	var calls []raygo.TaskID
+	var calls []model.TaskID
 	for range 4 {
 		calls = append(calls, s.submit(add, on(stuck), func(e *msg.Submit) { e.Args = args }))
 	}
-	s.expect("full", s.limits(s.driver), msg.Limits{Proc: s.driver, Full: []raygo.TaskID{stuck}})
+	s.expect("full", s.limits(s.driver), msg.Limits{Proc: s.driver, Full: []model.TaskID{stuck}})
 	s.expect("calls at the worker", len(s.order)-1, 2)
 	s.expect("held back", s.c.Counts().HeldBack, 1)
 	s.ok(calls[0], "")
@@ -248,9 +248,9 @@ func TestAFullMailboxHoldsBackOnlyCallsOfThatActor(t *testing.T) {
 
 func TestLargeArgumentsFillAMailbox(t *testing.T) {
 	const bound = owner.MailboxPutBytes
-	threaded := raygo.ActorOptions{Concurrency: 7, Unordered: true}
+	threaded := model.ActorOptions{Concurrency: 7, Unordered: true}
 	for name, test := range map[string]struct {
-		actor  raygo.ActorOptions
+		actor  model.ActorOptions
 		size   uint64
 		shared bool
 		fullAt int // 0: never
@@ -263,13 +263,13 @@ func TestLargeArgumentsFillAMailbox(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 2)
 			stuck, add := s.actor(0, test.actor), s.define(methodOpts(0))
-			var argument raygo.ObjectID
-			var calls []raygo.TaskID
+			var argument model.ObjectID
+			var calls []model.TaskID
 			for len(calls) < 20 && s.c.Counts().HeldBack == 0 {
 				if len(calls) == 0 || !test.shared {
 					argument = s.put(msg.Value{Kind: msg.Stored, Size: test.size})
 				}
-				reads := func(e *msg.Submit) { e.Deps = []raygo.ObjectID{argument} }
+				reads := func(e *msg.Submit) { e.Deps = []model.ObjectID{argument} }
 				calls = append(calls, s.submit(add, on(stuck), reads))
 			}
 			s.expect("calls made", len(calls), cmp.Or(test.fullAt, 20))
@@ -284,7 +284,7 @@ func TestLargeArgumentsFillAMailbox(t *testing.T) {
 
 func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
 	s := newSim(t, 1, func(c *Config) { c.MaxWorkers = 2 })
-	f, idle := s.define(opts()), actorOpts(0, raygo.ActorOptions{})
+	f, idle := s.define(opts()), actorOpts(0, model.ActorOptions{})
 	first := s.submit(f)
 	used := s.exec(first).Worker
 	s.ok(first, "")
@@ -301,7 +301,7 @@ func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
 	s.expect("actors", s.c.Counts().Actors, 10)
 	s.one(&msg.ProcGone{Proc: s.driver})
 	s.expect("deaths", len(find[*msg.ActorEnded](s.all)), 10)
-	failed := func(e *msg.Ended) bool { return e.State == raygo.Failed }
+	failed := func(e *msg.Ended) bool { return e.State == model.Failed }
 	s.expect("failed tasks", slices.ContainsFunc(s.ended, failed), false)
 }
 
@@ -309,7 +309,7 @@ func TestActorsTakeNoWorkersFromTasks(t *testing.T) {
 func TestCallsOfActorsStartNoWorkersAhead(t *testing.T) {
 	s := newSim(t, 4)
 	s.define(methodOpts(0))
-	s.ask(raygo.Request{Op: raygo.OpFindActor, Name: "x"})
+	s.ask(model.Request{Op: model.OpFindActor, Name: "x"})
 	s.expect("workers", len(s.c.Workers()), 0)
 	s.define(opts())
 	s.expect("workers with an ordinary class", len(s.c.Workers()), 4)
@@ -319,8 +319,8 @@ func TestADrainWaitsOnlyForActorsThatHoldIt(t *testing.T) {
 	for _, holds := range []bool{false, true} {
 		tw := newCluster(t, 2, 1)
 		a, b := tw.sites[0].start(), tw.sites[1]
-		life := actorOpts(0, raygo.ActorOptions{HoldsDrain: holds})
-		life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}
+		life := actorOpts(0, model.ActorOptions{HoldsDrain: holds})
+		life.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: b.id}
 		actor := a.submit(a.define("new", idleActor, life)).Task()
 		tw.run(time.Second)
 		b.step(&msg.Drain{})
@@ -328,8 +328,8 @@ func TestADrainWaitsOnlyForActorsThatHoldIt(t *testing.T) {
 		if waits := b.c.Counts().Running > 0; waits != holds {
 			t.Errorf("HoldsDrain is %t, and the peer waits: %t", holds, waits)
 		}
-		a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{actor.Object(0), handleOf(actor)}})
-		tw.run(2 * raygo.ActorShutdown)
+		a.step(&msg.Release{Proc: a.driver, Objects: []model.ObjectID{actor.Object(0), handleOf(actor)}})
+		tw.run(2 * model.ActorShutdown)
 		if n := b.c.Counts(); n.Running+n.Unfinished > 0 {
 			t.Errorf("the peer still waits after the actor's end: %+v", n)
 		}

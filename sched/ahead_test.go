@@ -4,20 +4,20 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // shortSim is a machine with one CPU, and a class whose tasks have taken 10 ms. The first of the n tasks that it
 // returns has the CPU.
-func shortSim(t *testing.T, n int, set ...func(*sim, *msg.Submit)) (*sim, []raygo.TaskID) {
+func shortSim(t *testing.T, n int, set ...func(*sim, *msg.Submit)) (*sim, []model.TaskID) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	for range 8 {
 		s.ok(s.submit(cl), "v")
 	}
 	first := s.submit(cl)
-	var ts []raygo.TaskID
+	var ts []model.TaskID
 	for range n {
 		ts = append(ts, s.submit(cl, func(e *msg.Submit) {
 			for _, f := range set {
@@ -29,10 +29,10 @@ func shortSim(t *testing.T, n int, set ...func(*sim, *msg.Submit)) (*sim, []rayg
 	return s, ts
 }
 
-func readsStored(s *sim, e *msg.Submit) { e.Deps = []raygo.ObjectID{s.put(stored)} }
+func readsStored(s *sim, e *msg.Submit) { e.Deps = []model.ObjectID{s.put(stored)} }
 
 // lastFetch returns the latest request for a task's arguments.
-func (s *sim) lastFetch(id raygo.TaskID) (last *msg.Fetch) {
+func (s *sim) lastFetch(id model.TaskID) (last *msg.Fetch) {
 	s.t.Helper()
 	for _, f := range find[*msg.Fetch](s.all) {
 		if f.Task == id {
@@ -45,15 +45,15 @@ func (s *sim) lastFetch(id raygo.TaskID) (last *msg.Fetch) {
 	return last
 }
 
-func (s *sim) pinArguments(id raygo.TaskID) {
+func (s *sim) pinArguments(id model.TaskID) {
 	s.t.Helper()
 	s.one(&msg.ArgsReady{Task: id, Award: s.lastFetch(id).Award})
 }
 
 func TestOneShortTaskWaitsOnItsWorker(t *testing.T) {
 	s, ts := shortSim(t, 5)
-	s.expect("the second", s.state(ts[1]), raygo.SubmittedToWorker)
-	s.expect("the third", s.state(ts[2]), raygo.PendingNodeAssignment)
+	s.expect("the second", s.state(ts[1]), model.SubmittedToWorker)
+	s.expect("the third", s.state(ts[2]), model.PendingNodeAssignment)
 	s.tick(19 * time.Millisecond)
 	s.expect("recalls within twice the mean", len(find[*msg.Recall](s.all)), 0)
 	s.tick(time.Millisecond)
@@ -62,17 +62,17 @@ func TestOneShortTaskWaitsOnItsWorker(t *testing.T) {
 
 func TestTheLastShortTasksWaitForAFreeCPU(t *testing.T) {
 	s, ts := shortSim(t, 2)
-	s.expect("the last", s.state(ts[1]), raygo.PendingNodeAssignment)
+	s.expect("the last", s.state(ts[1]), model.PendingNodeAssignment)
 }
 
 func TestAHigherPriorityPassesWhatWasSentAhead(t *testing.T) {
 	s, ts := shortSim(t, 5)
 	ahead := s.exec(ts[1])
-	urgent := s.submit(s.define(opts(func(o *raygo.Options) { o.Priority = 1 })))
+	urgent := s.submit(s.define(opts(func(o *model.Options) { o.Priority = 1 })))
 	s.expect("recalls", len(find[*msg.Recall](s.all)), 1)
 	s.one(&msg.Returned{Worker: ahead.Worker, Tasks: []msg.Mark{{Task: ahead.Task, Award: ahead.Award}}})
 	s.ok(ts[0], "v")
-	s.expect("the urgent one", s.state(urgent), raygo.Running)
+	s.expect("the urgent one", s.state(urgent), model.Running)
 }
 
 func TestAHigherPriorityThatAwaitsAWorkersStartIsNotPassed(t *testing.T) {
@@ -81,16 +81,16 @@ func TestAHigherPriorityThatAwaitsAWorkersStartIsNotPassed(t *testing.T) {
 	for range 8 {
 		s.ok(s.submit(cl), "v")
 	}
-	crasher := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
+	crasher := s.submit(s.define(opts(func(o *model.Options) { o.MaxRetries = 0 })))
 	s.held = true
 	s.crash(s.exec(crasher).Worker, "signal 11")
 	first := s.submit(cl)
-	urgent := s.submit(s.define(opts(func(o *raygo.Options) { o.Priority = 1 })))
+	urgent := s.submit(s.define(opts(func(o *model.Options) { o.Priority = 1 })))
 	for range 9 {
 		s.submit(cl)
 	}
 	s.ok(first, "v")
-	s.expect("the urgent one", s.state(urgent), raygo.Running)
+	s.expect("the urgent one", s.state(urgent), model.Running)
 }
 
 func TestAForcedCancelRecallsWhatWaitsBehind(t *testing.T) {
@@ -112,29 +112,29 @@ func TestATaskThatWaitedBehindAKillForMemoryKeepsItsRetries(t *testing.T) {
 // It may have begun before the kill.
 func TestATaskWithoutRetriesBehindAKillForMemoryDoesNotRunAgain(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 0 }))
 	for range 8 {
 		s.ok(s.submit(cl), "v")
 	}
-	var ts []raygo.TaskID
+	var ts []model.TaskID
 	for range 6 {
 		ts = append(ts, s.submit(cl))
 	}
 	s.ok(ts[0], "v")
-	s.expect("sent ahead", s.state(ts[2]), raygo.SubmittedToWorker)
+	s.expect("sent ahead", s.state(ts[2]), model.SubmittedToWorker)
 	worker := s.exec(ts[1]).Worker
 	s.c.Step(s.now, &msg.KillForMemory{Over: 1, Used: map[msg.WorkerID]int64{worker: 1 << 30}})
 	s.ok(ts[1], "v")
 	s.crash(worker, "killed")
-	s.failed(ts[2].Object(0), raygo.CodeOutOfMemory)
+	s.failed(ts[2].Object(0), model.CodeOutOfMemory)
 }
 
 func TestATaskWithStoredArgumentsIsSentAheadOnceTheyArePinned(t *testing.T) {
 	s, ts := shortSim(t, 5, readsStored)
 	s.pinArguments(ts[0])
-	s.expect("before", s.state(ts[1]), raygo.PendingArgsFetch)
+	s.expect("before", s.state(ts[1]), model.PendingArgsFetch)
 	s.pinArguments(ts[1])
-	s.expect("after", s.state(ts[1]), raygo.SubmittedToWorker)
+	s.expect("after", s.state(ts[1]), model.SubmittedToWorker)
 
 	s.block(ts[0])
 	unpins := find[*msg.Unpin](s.all)
@@ -155,8 +155,8 @@ func TestArgumentsThatFindNoRoomLeaveTheRunningTaskItsCPU(t *testing.T) {
 	s, ts := shortSim(t, 5, readsStored)
 	s.pinArguments(ts[0])
 	s.one(&msg.ArgsWait{Task: ts[1], Award: s.lastFetch(ts[1]).Award})
-	s.expect("the first", s.state(ts[0]), raygo.Running)
-	s.expect("the second", s.state(ts[1]), raygo.PendingNodeAssignment)
+	s.expect("the first", s.state(ts[0]), model.Running)
+	s.expect("the second", s.state(ts[1]), model.PendingNodeAssignment)
 	s.expect("free CPUs", freeCPU(s.c), 0.0)
 }
 
@@ -164,5 +164,5 @@ func TestACrowdedStorePinsNothingEarly(t *testing.T) {
 	s, ts := shortSim(t, 5, readsStored)
 	s.one(&msg.StoreUsed{Used: 0.9})
 	s.pinArguments(ts[0])
-	s.expect("the second", s.state(ts[1]), raygo.PendingNodeAssignment)
+	s.expect("the second", s.state(ts[1]), model.PendingNodeAssignment)
 }

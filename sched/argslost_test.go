@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,10 +13,10 @@ import (
 func TestArgumentLostAsItComes(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	onA := raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}
+	onA := model.Strategy{Kind: model.StrategyAffinity, Peer: a.id}
 	k := &kind{run: time.Millisecond, big: 1 << 20}
 	x := a.submit(
-		a.define("make", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
+		a.define("make", k, opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))))
 	tw.run(time.Second)
 	k.run = 100 * time.Millisecond
 	y := a.submit(a.define("use", &kind{do: func(s *site, e *msg.Execute) {
@@ -26,16 +26,16 @@ func TestArgumentLostAsItComes(t *testing.T) {
 		s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte{1}})
 	}}, opts(strategy(onA))), x)
 	for range 100 {
-		if v, ok := a.c.Task(y.Task()); !ok || v.State == raygo.PendingArgsFetch {
+		if v, ok := a.c.Task(y.Task()); !ok || v.State == model.PendingArgsFetch {
 			break
 		}
 		tw.run(100 * time.Microsecond)
 	}
-	if v, _ := a.c.Task(y.Task()); v.State != raygo.PendingArgsFetch {
+	if v, _ := a.c.Task(y.Task()); v.State != model.PendingArgsFetch {
 		t.Fatalf("its argument is not being brought: %+v", v)
 	}
 	tw.cut(a, b, time.Hour)
 	a.want(x)
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{x, y})
+	a.all([]model.ObjectID{x, y})
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -26,14 +26,14 @@ func (s *site) report(r *msg.Result) {
 }
 
 // submitMany submits n short tasks in one event. Each returns size times its number.
-func (s *site) submitMany(n, size int) (ids []raygo.ObjectID) {
+func (s *site) submitMany(n, size int) (ids []model.ObjectID) {
 	for _, o := range s.tw.sites {
 		o.unread = map[msg.WorkerID][]msg.Result{}
 	}
 	class, calls := s.define("short", &kind{run: 100 * time.Microsecond}, opts()), &msg.Submits{}
 	for i := range n {
 		s.seq++
-		id, args := raygo.NewTaskID(s.job, s.driver, s.seq), bytes.Repeat([]byte{byte(i)}, size)
+		id, args := model.NewTaskID(s.job, s.driver, s.seq), bytes.Repeat([]byte{byte(i)}, size)
 		calls.List = append(calls.List, msg.Submit{Task: id, Class: class, Proc: s.driver, Args: args})
 		ids = append(ids, id.Object(0))
 	}
@@ -41,7 +41,7 @@ func (s *site) submitMany(n, size int) (ids []raygo.ObjectID) {
 	return ids
 }
 
-func (s *site) hasMany(ids []raygo.ObjectID) {
+func (s *site) hasMany(ids []model.ObjectID) {
 	s.tw.t.Helper()
 	for i, id := range ids {
 		if v := s.values[id]; v.Kind != msg.Inline || v.Bytes[0] != byte(i) {
@@ -123,7 +123,7 @@ func TestACallOfADetachedJobTakesOneRoundTrip(t *testing.T) {
 	for range calls {
 		id := owner.submit(class)
 		tw.run(100*time.Microsecond + 2*tw.lag)
-		owner.all([]raygo.ObjectID{id})
+		owner.all([]model.ObjectID{id})
 	}
 	if got := tw.sent["*msg.Replica"]; got != 4*calls {
 		t.Errorf("%d calls took %d messages of the log, want one to each follower and one back", calls, got)
@@ -134,9 +134,9 @@ func TestCallsThatArriveTogetherAreStillSpread(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	s, calls := tw.sites[0].start(), &msg.Submits{}
 	class := s.define("f", &kind{run: 50 * time.Millisecond},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+		opts(strategy(model.Strategy{Kind: model.StrategySpread})))
 	for seq := range uint32(30) {
-		id := raygo.NewTaskID(s.job, s.driver, seq+1)
+		id := model.NewTaskID(s.job, s.driver, seq+1)
 		calls.List = append(calls.List, msg.Submit{Task: id, Class: class, Proc: s.driver})
 	}
 	s.step(calls)
@@ -152,7 +152,7 @@ func TestCallsThatArriveApartAreStillPacked(t *testing.T) {
 	for _, gap := range []time.Duration{0, 1, 3, 5, 10, 30, 100, 300, 1000} {
 		tw := newCluster(t, 3, 2)
 		s := tw.sites[0].start()
-		class := s.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyPack})))
+		class := s.define("f", &kind{run: time.Second}, opts(strategy(model.Strategy{Kind: model.StrategyPack})))
 		for range 4 {
 			s.submit(class)
 			tw.run(gap * 100 * time.Microsecond)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,18 +16,18 @@ type bench struct {
 	now  time.Time
 	seq  uint32
 	work []*msg.Execute
-	job  raygo.JobID
+	job  model.JobID
 }
 
-func newBench(cpus int, o raygo.Options) *bench {
+func newBench(cpus int, o model.Options) *bench {
 	b := &bench{
-		c: New(Config{Resources: msg.Resources{CPU: raygo.Unit * raygo.Quantity(cpus)}}), now: time.Unix(1000, 0),
-		job: raygo.JobID{1},
+		c: New(Config{Resources: msg.Resources{CPU: model.Unit * model.Quantity(cpus)}}), now: time.Unix(1000, 0),
+		job: model.JobID{1},
 	}
 	b.step(&msg.JobStarted{Job: b.job, Driver: 1})
 	for _, e := range append([]msg.Effect(nil), b.step(&msg.ClassDefined{Class: 1, Job: b.job, Options: o})...) {
 		if w, ok := e.(*msg.StartWorker); ok {
-			b.step(&msg.WorkerStarted{Worker: w.Worker, Proc: raygo.ProcID(100 + w.Worker), PID: 1})
+			b.step(&msg.WorkerStarted{Worker: w.Worker, Proc: model.ProcID(100 + w.Worker), PID: 1})
 		}
 	}
 	return b
@@ -44,11 +44,11 @@ func (b *bench) step(ev msg.Event) []msg.Effect {
 	return out
 }
 
-func (b *bench) submit() raygo.TaskID {
+func (b *bench) submit() model.TaskID {
 	b.seq++
 	var args [32]byte
 	binary.LittleEndian.PutUint32(args[:], b.seq)
-	id := raygo.NewTaskID(b.job, 1, b.seq)
+	id := model.NewTaskID(b.job, 1, b.seq)
 	b.step(&msg.Submit{Task: id, Class: 1, Proc: 1, Args: args[:]})
 	return id
 }
@@ -62,19 +62,19 @@ func (b *bench) finish(e *msg.Execute) {
 
 // BenchmarkTask is one task after another: submit, execute, result, release.
 func BenchmarkTask(b *testing.B) {
-	s := newBench(2, raygo.DefaultOptions())
+	s := newBench(2, model.DefaultOptions())
 	b.ReportAllocs()
 	for b.Loop() {
 		id := s.submit()
 		s.finish(s.work[0])
 		s.work = s.work[:0]
-		s.step(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{id.Object(0)}})
+		s.step(&msg.Release{Proc: 1, Objects: []model.ObjectID{id.Object(0)}})
 	}
 }
 
 // BenchmarkTasksAsync is the same with 1000 in flight.
 func BenchmarkTasksAsync(b *testing.B) {
-	s := newBench(2, raygo.DefaultOptions())
+	s := newBench(2, model.DefaultOptions())
 	b.ReportAllocs()
 	for range 1000 {
 		s.submit()
@@ -84,7 +84,7 @@ func BenchmarkTasksAsync(b *testing.B) {
 		s.work = s.work[1:]
 		s.submit()
 		s.finish(e)
-		s.step(&msg.Release{Proc: 1, Objects: []raygo.ObjectID{e.Task.Object(0)}})
+		s.step(&msg.Release{Proc: 1, Objects: []model.ObjectID{e.Task.Object(0)}})
 	}
 }
 
@@ -96,7 +96,7 @@ func BenchmarkQueued(b *testing.B) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		s := newBench(2, raygo.DefaultOptions())
+		s := newBench(2, model.DefaultOptions())
 		begin := time.Now()
 		for range n {
 			s.submit()

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -34,7 +34,7 @@ func crowd(t *testing.T, n int, cpus float64) (*cluster, *site) {
 	}
 	a := tw.sites[0].start()
 	a.submit(a.define("busy", &kind{run: time.Hour},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: a.id}))))
 	tw.run(100 * time.Millisecond)
 	if a.ran != 1 {
 		t.Fatal("the owner is not busy")
@@ -43,9 +43,9 @@ func crowd(t *testing.T, n int, cpus float64) (*cluster, *site) {
 }
 
 // burst submits n calls that become ready in one step: what they wait for does.
-func (s *site) burst(cl msg.ClassID, n int, deps ...raygo.ObjectID) (ids []raygo.ObjectID) {
+func (s *site) burst(cl msg.ClassID, n int, deps ...model.ObjectID) (ids []model.ObjectID) {
 	gate := s.submit(s.define("gate", &kind{run: time.Millisecond},
-		opts(func(o *raygo.Options) { o.CPU = 0 }, strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))))
+		opts(func(o *model.Options) { o.CPU = 0 }, strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: s.id}))))
 	for range n {
 		ids = append(ids, s.submit(cl, append(slices.Clone(deps), gate)...))
 	}
@@ -60,7 +60,7 @@ func TestStartsHereWithoutAMessage(t *testing.T) {
 	tw := newCluster(t, 3, 8)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: time.Second}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 4 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -79,7 +79,7 @@ func TestWhoIsAsked(t *testing.T) {
 			tw, a := crowd(t, c.peers, 1)
 			holder := tw.sites[c.peers/2]
 			x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20},
-				opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: holder.id}))))
+				opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: holder.id}))))
 			tw.run(time.Second)
 			cl := a.define("f", &kind{run: time.Minute}, opts())
 			asked := tw.asked()
@@ -111,7 +111,7 @@ func TestABidIsKept(t *testing.T) {
 	for _, o := range tw.sites[:2] {
 		o.start()
 		o.submit(o.define("busy", &kind{run: time.Hour},
-			opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id}))))
+			opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: o.id}))))
 	}
 	tw.run(time.Second)
 	tw.onSend = func(_ string, m msg.Message) {
@@ -130,9 +130,9 @@ func TestABidIsKept(t *testing.T) {
 	// An offer to an owner that falls silent is not held for ever.
 	tw, a := crowd(t, 1, 2)
 	x = tw.sites[1]
-	x.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: raygo.JobID{9}}})
+	x.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: model.JobID{9}}})
 	x.step(&msg.Received{
-		From: a.id, Msg: &msg.ClassOf{Job: raygo.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")},
+		From: a.id, Msg: &msg.ClassOf{Job: model.JobID{9}, Class: 77, Function: "g", Options: opts(), Def: []byte("g")},
 	})
 	x.step(&msg.Received{From: a.id, Msg: &msg.Call{Round: 1, Class: 77, Want: 2}})
 	if free := freeCPU(x.c); free != 0 {
@@ -161,7 +161,7 @@ func TestOwnerDoesNotWaitForTheSlowest(t *testing.T) {
 	ids = a.burst(a.define("f", &kind{run: time.Minute}, opts()), 3)
 	tw.run(3 * tw.lag)
 	for _, id := range ids {
-		if view, _ := a.c.Task(id.Task()); view.State != raygo.SubmittedToWorker {
+		if view, _ := a.c.Task(id.Task()); view.State != model.SubmittedToWorker {
 			t.Fatalf("seven of eight offered enough, and a task is %s", view.State)
 		}
 	}
@@ -242,7 +242,7 @@ func TestOwnerQueuesFairly(t *testing.T) {
 	cl := a.define("f", &kind{run: 20 * time.Millisecond}, opts())
 	ids := a.burst(cl, 200)
 	tw.run(500 * time.Millisecond)
-	done := func(job raygo.JobID) (n int) {
+	done := func(job model.JobID) (n int) {
 		for id := range a.values {
 			if id.Job() == job && id.Index() == 0 {
 				n++
@@ -252,7 +252,7 @@ func TestOwnerQueuesFairly(t *testing.T) {
 	}
 	before := done(first)
 	a.nextP++
-	a.job, a.driver = raygo.JobID{200}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+	a.job, a.driver = model.JobID{200}, model.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
 	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver})
 	late := a.burst(a.define("g", &kind{run: 20 * time.Millisecond}, opts()), 40)
 	tw.run(600 * time.Millisecond)
@@ -271,8 +271,8 @@ func TestUnbegunTasksMove(t *testing.T) {
 	tw := newCluster(t, 1, 2)
 	x := tw.add("x", 1, nil)
 	a := tw.sites[0].start()
-	a.submit(a.define("busy", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.CPU = q(2) },
-		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id}))))
+	a.submit(a.define("busy", &kind{run: time.Second}, opts(func(o *model.Options) { o.CPU = q(2) },
+		strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: a.id}))))
 	cl := a.define("f", &kind{run: 6 * time.Millisecond}, opts())
 	short := a.burst(cl, 20)
 	tw.run(900 * time.Millisecond)
@@ -296,7 +296,7 @@ func TestUnbegunTasksMove(t *testing.T) {
 func TestDecisionsAreKept(t *testing.T) {
 	tw, a := crowd(t, 3, 1)
 	x := a.submit(a.define("make", &kind{run: time.Millisecond, big: 64 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "x1"}))))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: "x1"}))))
 	tw.run(time.Second)
 	ids := a.burst(a.define("f", &kind{run: 200 * time.Millisecond}, opts()), 1, x)
 	tw.run(time.Second)

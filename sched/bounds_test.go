@@ -8,16 +8,16 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
 func TestAStalledMailboxGrowsAndThenSaysWhoWaits(t *testing.T) {
 	s := newSim(t, 2)
-	stuck, add := s.actor(0, raygo.ActorOptions{}), s.define(methodOpts(0))
+	stuck, add := s.actor(0, model.ActorOptions{}), s.define(methodOpts(0))
 	args := bytes.Repeat([]byte{1}, owner.MailboxBytes/4)
-	var calls []raygo.TaskID
+	var calls []model.TaskID
 	fill := func() int {
 		for s.c.Counts().HeldBack == 0 {
 			calls = append(calls, s.submit(add, on(stuck), func(e *msg.Submit) { e.Args = args }))
@@ -49,11 +49,11 @@ func TestAGroupIsPlacedBehindThousandsThatCannotBe(t *testing.T) {
 	tw := newCluster(t, 1, 4)
 	tw.quick = true
 	s := tw.sites[0].start()
-	s.reserve(raygo.GroupPack, 1, 3)
+	s.reserve(model.GroupPack, 1, 3)
 	for i := range 1500 {
-		s.reserve(raygo.GroupPack, 1, unequal(i))
+		s.reserve(model.GroupPack, 1, unequal(i))
 	}
-	first, second := s.reserve(raygo.GroupPack, 1, 1), s.reserve(raygo.GroupPack, 1, 1)
+	first, second := s.reserve(model.GroupPack, 1, 1), s.reserve(model.GroupPack, 1, 1)
 	if got := s.groupView(first).State; got != msg.GroupCreated {
 		t.Fatalf("a new group that fits is %s", got)
 	}
@@ -79,9 +79,9 @@ func TestAJobAsksAPeerForNoMoreBundlesThanItCanHold(t *testing.T) {
 			delete(open, m.Holding)
 		}
 	}
-	var groups []raygo.TaskID
+	var groups []model.TaskID
 	for range 100 {
-		groups = append(groups, s.reserve(raygo.GroupPack, 1, 1))
+		groups = append(groups, s.reserve(model.GroupPack, 1, 1))
 	}
 	tw.run(time.Second)
 	for _, id := range groups {
@@ -125,13 +125,13 @@ func passGroupsThrough(b *testing.B, which string, n int) time.Duration {
 	tw := newCluster(b, 1, 4)
 	tw.quick = true
 	s := tw.sites[0].start()
-	began, ids := cpuTime(b), make([]raygo.TaskID, n)
+	began, ids := cpuTime(b), make([]model.TaskID, n)
 	for i := range ids {
 		cpus := 1.0
 		if which == "unequal" {
 			cpus = unequal(i)
 		}
-		ids[i] = s.reserve(raygo.GroupPack, 1, cpus)
+		ids[i] = s.reserve(model.GroupPack, 1, cpus)
 		if which == "with-tasks" {
 			s.submit(s.defineIn("f", time.Microsecond, ids[i], 0))
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
@@ -15,11 +15,11 @@ func TestCancelQueued(t *testing.T) {
 	cl := s.define(opts())
 	a, b := s.submit(cl), s.submit(cl)
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
-	s.failed(b.Object(0), raygo.CodeCancelled)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
+	s.failed(b.Object(0), model.CodeCancelled)
 	s.ok(a, "v")
 	s.cancel(2, a, true, true)
-	s.expect("outcome", s.outcome[2], raygo.CancelAlreadyDone)
+	s.expect("outcome", s.outcome[2], model.CancelAlreadyDone)
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -32,7 +32,7 @@ func TestCancelWaitingForArgument(t *testing.T) {
 	a := s.submit(cl)
 	b := s.submit(cl, deps(a))
 	s.cancel(1, b, false, true)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
 	s.expect("runs", len(s.order), 1)
@@ -40,18 +40,18 @@ func TestCancelWaitingForArgument(t *testing.T) {
 
 // behaviours 174, 183: a running task is asked to stop; not retried
 func TestCancelRunning(t *testing.T) {
-	for _, status := range []raygo.Status{
-		raygo.StatusCancelled, raygo.StatusFailed, raygo.StatusRetry, raygo.StatusOK,
+	for _, status := range []model.Status{
+		model.StatusCancelled, model.StatusFailed, model.StatusRetry, model.StatusOK,
 	} {
 		s := newSim(t, 1)
-		a := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = -1; o.RetryExceptions = true })))
+		a := s.submit(s.define(opts(func(o *model.Options) { o.MaxRetries = -1; o.RetryExceptions = true })))
 		s.cancel(1, a, false, true)
 		if len(find[*msg.Stop](s.last)) != 1 || len(s.outcome) != 0 {
 			t.Fatal("not asked to stop, or answered too early")
 		}
 		s.result(a, status, failure("context canceled"))
-		s.expect("outcome", s.outcome[1], raygo.CancelStopped)
-		s.failed(a.Object(0), raygo.CodeCancelled)
+		s.expect("outcome", s.outcome[1], model.CancelStopped)
+		s.failed(a.Object(0), model.CodeCancelled)
 		s.free()
 	}
 }
@@ -64,36 +64,36 @@ func TestCancelIgnored(t *testing.T) {
 	a := s.submit(cl)
 	s.cancel(1, a, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.expect("outcome", s.outcome[1], raygo.CancelUnreachable)
-	s.failed(a.Object(0), raygo.CodeCancelled)
-	s.expect("its CPU is not free", s.freeOf(raygo.CPU), 0.0)
+	s.expect("outcome", s.outcome[1], model.CancelUnreachable)
+	s.failed(a.Object(0), model.CodeCancelled)
+	s.expect("its CPU is not free", s.freeOf(model.CPU), 0.0)
 	s.cancel(2, a, false, true)
-	s.expect("still there", s.outcome[2], raygo.CancelUnreachable)
+	s.expect("still there", s.outcome[2], model.CancelUnreachable)
 	b := s.submit(cl)
 	s.cancel(3, a, true, true)
-	s.expect("ended", s.outcome[3], raygo.CancelStopped)
+	s.expect("ended", s.outcome[3], model.CancelStopped)
 	s.ok(b, "v")
 	c := s.submit(cl)
 	s.cancel(4, c, false, true)
 	s.tick(owner.CancelGrace + time.Millisecond)
-	s.result(c, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: c.Object(0), Size: 9})
+	s.result(c, model.StatusOK, msg.Value{Kind: msg.Stored, Store: c.Object(0), Size: 9})
 	s.expect("late bytes go", s.deleted[c.Object(0)], 1)
-	s.failed(c.Object(0), raygo.CodeCancelled)
+	s.failed(c.Object(0), model.CodeCancelled)
 	s.cancel(5, c, true, true)
-	s.expect("over", s.outcome[5], raygo.CancelAlreadyDone)
+	s.expect("over", s.outcome[5], model.CancelAlreadyDone)
 	s.free()
 }
 
 // behaviour 176
 func TestCancelForce(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 5 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 5 }))
 	a := s.submit(cl)
 	s.block(a)
 	s.unblock(a)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
-	s.failed(a.Object(0), raygo.CodeCancelled)
+	s.expect("outcome", s.outcome[1], model.CancelStopped)
+	s.failed(a.Object(0), model.CodeCancelled)
 	s.expect("runs", len(s.order), 1)
 	s.ok(s.submit(cl), "v")
 	s.free()
@@ -110,16 +110,16 @@ func TestCancelRecursive(t *testing.T) {
 		late := s.submit(cl, deps(g), s.child(p))
 		s.cancel(1, p, false, recursive)
 		s.expect("stops", len(find[*msg.Stop](s.all)), map[bool]int{true: 3, false: 1}[recursive])
-		s.result(p, raygo.StatusCancelled)
-		s.expect("outcome", s.outcome[1], raygo.CancelStopped)
+		s.result(p, model.StatusCancelled)
+		s.expect("outcome", s.outcome[1], model.CancelStopped)
 		if recursive {
-			s.result(k, raygo.StatusCancelled)
-			s.result(g, raygo.StatusCancelled)
-			s.exec(s.submit(s.define(opts(func(o *raygo.Options) { o.CPU = q(4) })))) // all 4 CPUs are back
-			s.expect("late", s.state(late), raygo.Finished)
+			s.result(k, model.StatusCancelled)
+			s.result(g, model.StatusCancelled)
+			s.exec(s.submit(s.define(opts(func(o *model.Options) { o.CPU = q(4) })))) // all 4 CPUs are back
+			s.expect("late", s.state(late), model.Finished)
 			continue
 		}
-		s.expect("child", s.state(k), raygo.Running)
+		s.expect("child", s.state(k), model.Running)
 		s.ok(g, "v")
 		s.ok(k, "v")
 		s.ok(late, "v")
@@ -134,13 +134,13 @@ func TestCancelSentAhead(t *testing.T) {
 	if len(s.outcome) != 0 || len(find[*msg.Stop](s.last)) != 1 {
 		t.Fatal("answered before the worker did")
 	}
-	s.result(ts[3], raygo.StatusNotStarted)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.result(ts[3], model.StatusNotStarted)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
 	s.cancel(2, ts[4], true, true)
 	s.block(ts[0]) // the worker drops what it has not begun
-	s.expect("outcome", s.outcome[2], raygo.CancelNeverStarted)
+	s.expect("outcome", s.outcome[2], model.CancelNeverStarted)
 	s.unblock(ts[0])
-	for _, id := range []raygo.TaskID{ts[0], ts[1], ts[2], ts[5]} {
+	for _, id := range []model.TaskID{ts[0], ts[1], ts[2], ts[5]} {
 		if s.running[id] == nil {
 			s.tick(time.Second)
 		}
@@ -154,9 +154,9 @@ func TestCancelDuringFetch(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []model.ObjectID{id} })
 	s.cancel(1, a, false, true)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
 	s.expect("unpinned", len(find[*msg.Unpin](s.all)), 1)
 	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.ok(s.submit(cl), "v")
@@ -168,10 +168,10 @@ func TestCancelDuringFetch(t *testing.T) {
 func TestCancelUnplaced(t *testing.T) {
 	s := newSim(t, 1)
 	s.held = true
-	cl := s.define(opts(func(o *raygo.Options) { o.RetryBase = time.Minute }))
+	cl := s.define(opts(func(o *model.Options) { o.RetryBase = time.Minute }))
 	a := s.submit(cl)
 	s.cancel(1, a, true, true)
-	s.expect("outcome", s.outcome[1], raygo.CancelNeverStarted)
+	s.expect("outcome", s.outcome[1], model.CancelNeverStarted)
 	s.free()
 	s.held = false
 	for _, e := range find[*msg.StartWorker](s.take()) {
@@ -179,9 +179,9 @@ func TestCancelUnplaced(t *testing.T) {
 	}
 	b := s.submit(cl)
 	s.crash(s.exec(b).Worker, "signal 9")
-	s.expect("backs off", s.state(b), raygo.PendingNodeAssignment)
+	s.expect("backs off", s.state(b), model.PendingNodeAssignment)
 	s.cancel(2, b, false, true)
-	s.expect("an earlier attempt ran", s.outcome[2], raygo.CancelStopped)
+	s.expect("an earlier attempt ran", s.outcome[2], model.CancelStopped)
 	s.tick(2 * time.Minute)
 	s.expect("runs", len(s.order), 1)
 	s.free()
@@ -191,10 +191,10 @@ func TestCancelUnplaced(t *testing.T) {
 func TestCancelOfAnotherJobsTask(t *testing.T) {
 	s := newSim(t, 2)
 	a := s.submit(s.define(opts()))
-	s.one(&msg.JobStarted{Job: raygo.JobID{9}, Driver: 99})
-	for request, task := range []raygo.TaskID{a, s.submit(s.define(opts()))} {
+	s.one(&msg.JobStarted{Job: model.JobID{9}, Driver: 99})
+	for request, task := range []model.TaskID{a, s.submit(s.define(opts()))} {
 		s.step(&msg.Cancel{Request: uint32(request + 1), Proc: 99, Task: task, Force: true, Recursive: true})
-		s.expect("outcome", s.outcome[uint32(request+1)], raygo.CancelAlreadyDone)
+		s.expect("outcome", s.outcome[uint32(request+1)], model.CancelAlreadyDone)
 	}
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
@@ -207,16 +207,16 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 		s := newSim(t, 1)
 		cl := s.define(opts())
 		runs, waits, other := s.submit(cl), s.submit(cl), s.submit(cl)
-		why := &raygo.Failure{
-			Code: raygo.CodeCancelled, Message: "the client went away",
-			Causes: []raygo.Cause{{Name: "context.Canceled"}},
+		why := &model.Failure{
+			Code: model.CodeCancelled, Message: "the client went away",
+			Causes: []model.Cause{{Name: "context.Canceled"}},
 		}
 		spans := []msg.Span{{From: runs.Seq(), To: waits.Seq() + 1}, {From: other.Seq() + 1, To: other.Seq() + most}}
 		s.one(&msg.Cancel{Proc: s.driver, Calls: spans, Why: why})
 		s.expect("asked to stop", len(find[*msg.Stop](s.last)), 1)
-		s.result(runs, raygo.StatusCancelled)
-		for _, id := range []raygo.TaskID{runs, waits} {
-			if v := s.failed(id.Object(0), raygo.CodeCancelled); v.Failure.Message != why.Message {
+		s.result(runs, model.StatusCancelled)
+		for _, id := range []model.TaskID{runs, waits} {
+			if v := s.failed(id.Object(0), model.CodeCancelled); v.Failure.Message != why.Message {
 				t.Errorf("the reason is %q", v.Failure.Message)
 			}
 		}
@@ -228,8 +228,8 @@ func TestCallsWhoseContextEnded(t *testing.T) {
 // A task ends just as its worker is killed to cancel it. The task behind it has not crashed.
 func TestAForcedCancelCostsTheNextTaskNoRetry(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
-	finish := func(id raygo.TaskID) {
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 0 }))
+	finish := func(id model.TaskID) {
 		e := s.exec(id)
 		s.one(&msg.Result{
 			Worker: e.Worker, Task: id, Award: e.Award, Run: time.Microsecond,
@@ -273,8 +273,8 @@ func TestForceSparesTheWorkerOfATaskThatStopsAtOnce(t *testing.T) {
 	s, ts := aheadSim(t, 3)
 	s.cancel(1, ts[1], true, true)
 	s.ok(ts[0], "v")
-	s.result(ts[1], raygo.StatusCancelled)
+	s.result(ts[1], model.StatusCancelled)
 	s.tick(10 * time.Millisecond)
-	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
+	s.expect("outcome", s.outcome[1], model.CancelStopped)
 	s.expect("stopped workers", len(find[*msg.StopWorker](s.all)), 0)
 }

@@ -3,7 +3,7 @@ package sched
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -11,20 +11,20 @@ import (
 // to. Nobody can speak for a process at the owner, or for one at a third peer.
 func TestACarriedRequestIsBelievedOnlyFromItsOwnPeer(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.CPU = q(2) })) // so that it is for the others
+	cl := s.define(opts(func(o *model.Options) { o.CPU = q(2) })) // so that it is for the others
 	for i, id := range []string{"home", "other"} {
-		s.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: map[string]raygo.Quantity{raygo.CPU: q(2)}})
+		s.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: map[string]model.Quantity{model.CPU: q(2)}})
 	}
 	task := s.submit(cl) // both are called, and know the job
-	const guest raygo.ProcID = 1<<32 | 7
+	const guest model.ProcID = 1<<32 | 7
 	s.step(&msg.Received{From: "home", Msg: &msg.ProcJoined{Proc: guest, Job: s.job}})
-	result := []raygo.ObjectID{task.Object(0)}
+	result := []model.ObjectID{task.Object(0)}
 	type facts struct {
 		refs         int
 		put, pending bool
 	}
-	ask := func(from string, proc raygo.ProcID) (f facts) {
-		put := raygo.NewTaskID(s.job, proc, 99).Object(0)
+	ask := func(from string, proc model.ProcID) (f facts) {
+		put := model.NewTaskID(s.job, proc, 99).Object(0)
 		s.step(&msg.Received{From: from, Msg: &msg.Borrow{Proc: proc, Objects: result}})
 		s.step(&msg.Received{From: from, Msg: &msg.Put{Proc: proc, Object: put, Value: inline("v")}})
 		s.step(&msg.Received{From: from, Msg: &msg.Cancel{Proc: proc, Request: 1, Task: task}})

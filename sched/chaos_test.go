@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -19,13 +19,13 @@ type chaos struct {
 	history []timed // for the replay
 	fatal   func(format string, args ...any)
 
-	jobs    []raygo.JobID
+	jobs    []model.JobID
 	procs   []*chaosProc // drivers
 	classes []msg.ClassID
 	gens    map[msg.ClassID]bool
-	tasks   []raygo.TaskID
+	tasks   []model.TaskID
 	seq     uint32
-	proc    raygo.ProcID
+	proc    model.ProcID
 	request uint32
 
 	backlog  []msg.Event
@@ -36,13 +36,13 @@ type chaos struct {
 	stale    []msg.Mark // awards that are over
 	staleOn  []msg.WorkerID
 
-	values  map[raygo.ObjectID]msg.Value
-	lost    map[raygo.ObjectID]bool
-	dead    map[raygo.TaskID]bool // a cancel said that it runs nowhere
-	asked   map[uint32]raygo.TaskID
+	values  map[model.ObjectID]msg.Value
+	lost    map[model.ObjectID]bool
+	dead    map[model.TaskID]bool // a cancel said that it runs nowhere
+	asked   map[uint32]model.TaskID
 	answers map[uint32]int
-	final   map[raygo.TaskID]int
-	done    map[raygo.JobID]bool
+	final   map[model.TaskID]int
+	done    map[model.JobID]bool
 }
 
 type timed struct {
@@ -52,9 +52,9 @@ type timed struct {
 }
 
 type chaosProc struct {
-	id   raygo.ProcID
-	job  raygo.JobID
-	held map[raygo.ObjectID]int
+	id   model.ProcID
+	job  model.JobID
+	held map[model.ObjectID]int
 }
 
 type chaosWorker struct {
@@ -68,9 +68,9 @@ type chaosWorker struct {
 func newChaos(cfg Config, fatal func(string, ...any)) *chaos {
 	return &chaos{
 		c: New(cfg), cfg: cfg, now: time.Unix(1000, 0), fatal: fatal, gens: map[msg.ClassID]bool{}, proc: 1000,
-		values: map[raygo.ObjectID]msg.Value{}, lost: map[raygo.ObjectID]bool{}, dead: map[raygo.TaskID]bool{},
-		asked: map[uint32]raygo.TaskID{}, answers: map[uint32]int{}, final: map[raygo.TaskID]int{},
-		done: map[raygo.JobID]bool{},
+		values: map[model.ObjectID]msg.Value{}, lost: map[model.ObjectID]bool{}, dead: map[model.TaskID]bool{},
+		asked: map[uint32]model.TaskID{}, answers: map[uint32]int{}, final: map[model.TaskID]int{},
+		done: map[model.JobID]bool{},
 	}
 }
 
@@ -161,7 +161,7 @@ func (w *chaos) stopped(e *msg.Stop) {
 	for i, x := range k.queue {
 		if i > 0 && x.Task == e.Task && x.Award == e.Award {
 			w.drop(k, i)
-			w.later(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: raygo.StatusNotStarted})
+			w.later(&msg.Result{Worker: k.id, Task: x.Task, Award: x.Award, Status: model.StatusNotStarted})
 			return
 		}
 	}
@@ -169,7 +169,7 @@ func (w *chaos) stopped(e *msg.Stop) {
 
 // told is law 1.
 func (w *chaos) told(e *msg.Notify) {
-	if e.Value.Code == raygo.CodeObjectFreed {
+	if e.Value.Code == model.CodeObjectFreed {
 		return
 	}
 	old, ok := w.values[e.Object]
@@ -186,7 +186,7 @@ func (w *chaos) cancelled(e *msg.Cancelled) {
 	if !ok || w.answers[e.Request] > 1 {
 		w.fatal("cancel %d was answered %d times", e.Request, w.answers[e.Request])
 	}
-	if e.Outcome != raygo.CancelNeverStarted && e.Outcome != raygo.CancelStopped {
+	if e.Outcome != model.CancelNeverStarted && e.Outcome != model.CancelStopped {
 		return
 	}
 	w.dead[task] = true
@@ -253,12 +253,12 @@ func (w *chaos) start(id msg.WorkerID, ok bool) {
 		return
 	}
 	w.proc++
-	k := &chaosWorker{id: id, p: chaosProc{id: w.proc, job: all[i].Job, held: map[raygo.ObjectID]int{}}}
+	k := &chaosWorker{id: id, p: chaosProc{id: w.proc, job: all[i].Job, held: map[model.ObjectID]int{}}}
 	w.workers = append(w.workers, k)
 	w.do(&msg.WorkerStarted{Worker: id, Proc: w.proc, PID: int(w.proc)})
 }
 
-func (w *chaos) result(k *chaosWorker, status raygo.Status, outs []msg.Outcome, run time.Duration) {
+func (w *chaos) result(k *chaosWorker, status model.Status, outs []msg.Outcome, run time.Duration) {
 	x := k.queue[0]
 	w.drop(k, 0)
 	k.blocked = false

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -25,10 +25,10 @@ func varying(mean time.Duration) *kind {
 	}}
 }
 
-func needs(cpus float64) func(*raygo.Options) { return func(o *raygo.Options) { o.CPU = q(cpus) } }
+func needs(cpus float64) func(*model.Options) { return func(o *model.Options) { o.CPU = q(cpus) } }
 
 // timeTo is how long it takes until a value is there, up to a limit.
-func (s *site) timeTo(id raygo.ObjectID, limit time.Duration) time.Duration {
+func (s *site) timeTo(id model.ObjectID, limit time.Duration) time.Duration {
 	began := s.tw.now
 	for s.values[id].Kind == msg.None && s.tw.now.Sub(began) < limit {
 		s.tw.run(10 * time.Millisecond)
@@ -76,7 +76,7 @@ func TestAClaimThatCannotBeMetLeavesTheRestInUse(t *testing.T) {
 
 func TestAClaimForAGPUSetsAsideOneCPU(t *testing.T) {
 	forEachOwners(t, func(t *testing.T, machine, small, gpu *site) {
-		ids := gpu.calls(gpu.define("gpu", varying(5*time.Second), opts(func(o *raygo.Options) { o.GPU = q(1) })), 8)
+		ids := gpu.calls(gpu.define("gpu", varying(5*time.Second), opts(func(o *model.Options) { o.GPU = q(1) })), 8)
 		small.calls(small.define("small", varying(5*time.Second), opts()), 100)
 		machine.tw.run(time.Minute)
 		gpu.all(ids)
@@ -89,7 +89,7 @@ func TestAClaimForAGPUSetsAsideOneCPU(t *testing.T) {
 func TestAClaimDoesNotHoldUpHigherPriorities(t *testing.T) {
 	forEachOwners(t, func(t *testing.T, machine, urgent, _ *site) {
 		large := urgent // A priority counts within its job.
-		cl := urgent.define("urgent", varying(time.Second), opts(func(o *raygo.Options) { o.Priority = 1 }))
+		cl := urgent.define("urgent", varying(time.Second), opts(func(o *model.Options) { o.Priority = 1 }))
 		ids := urgent.calls(cl, 40)
 		machine.tw.run(100 * time.Millisecond)
 		large.submit(large.define("large", &kind{run: time.Hour}, opts(needs(4))))
@@ -104,7 +104,7 @@ func TestFewPeersSetRoomAsideForOneTask(t *testing.T) {
 	owner := tw.add("owner", 0, nil).start()
 	for _, s := range tw.sites[:11] { // only the last one will ever be empty
 		owner.submit(owner.define("for ever at "+s.id, &kind{run: time.Hour},
-			opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))))
+			opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: s.id}))))
 	}
 	owner.calls(owner.define("small", varying(time.Second), opts()), 4000)
 	tw.run(time.Second)
@@ -137,5 +137,5 @@ func TestAPeerWithoutResourcesRunsNothing(t *testing.T) {
 	}
 	tw.add("without CPUs", 0, nil)
 	tw.run(time.Second)
-	owner.all([]raygo.ObjectID{id})
+	owner.all([]model.ObjectID{id})
 }

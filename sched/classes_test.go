@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -15,16 +15,16 @@ import (
 // variants are the ways in which each task of a program may come to have a class of its own.
 var variants = []struct {
 	name string
-	set  func(o *raygo.Options, i int)
+	set  func(o *model.Options, i int)
 }{
-	{"name", func(o *raygo.Options, i int) { o.Name = fmt.Sprint("item-", i) }},
-	{"memory", func(o *raygo.Options, i int) { o.Memory = 1<<20 + int64(i) }},
-	{"priority", func(o *raygo.Options, i int) { o.Priority = i }},
+	{"name", func(o *model.Options, i int) { o.Name = fmt.Sprint("item-", i) }},
+	{"memory", func(o *model.Options, i int) { o.Memory = 1<<20 + int64(i) }},
+	{"priority", func(o *model.Options, i int) { o.Priority = i }},
 }
 
 // runClasses runs so many tasks of 10 ms, which are all submitted at once, on peers of two CPUs. With
 // far, the last one is 30 ms away. vary may be nil: then they have one class.
-func runClasses(t testing.TB, tasks, peers int, far bool, vary func(*raygo.Options, int)) *cluster {
+func runClasses(t testing.TB, tasks, peers int, far bool, vary func(*model.Options, int)) *cluster {
 	tw := newCluster(t, peers, 2)
 	tw.quick = true
 	owner, k := tw.sites[0].start(), &kind{run: 10 * time.Millisecond}
@@ -33,11 +33,11 @@ func runClasses(t testing.TB, tasks, peers int, far bool, vary func(*raygo.Optio
 		owner.step(&msg.PeerStats{Peer: tw.sites[peers-1].id, RTT: 30 * time.Millisecond})
 	}
 	var cl msg.ClassID
-	ids := make([]raygo.ObjectID, tasks)
+	ids := make([]model.ObjectID, tasks)
 	for i := range ids {
 		switch {
 		case vary != nil:
-			cl = owner.define(fmt.Sprint("f", i), k, opts(func(o *raygo.Options) { vary(o, i) }))
+			cl = owner.define(fmt.Sprint("f", i), k, opts(func(o *model.Options) { vary(o, i) }))
 		case i == 0:
 			cl = owner.define("f", k, opts())
 		}
@@ -78,15 +78,15 @@ func TestManyClassesThatWaitForOnePeerHoldUpNoOthers(t *testing.T) {
 	for full := range 3 {
 		tw := newCluster(t, 3, 1)
 		owner := tw.sites[0].start()
-		at := func(s *site) raygo.Options {
-			return opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+		at := func(s *site) model.Options {
+			return opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: s.id}))
 		}
 		for i := range 2 * rank.MaxActive {
 			owner.submit(owner.define(fmt.Sprint("long", i), &kind{run: time.Hour}, at(tw.sites[full])))
 		}
 		id := owner.submit(owner.define("short", &kind{run: time.Millisecond}, at(tw.sites[(full+1)%3])))
 		tw.run(100 * time.Millisecond)
-		owner.all([]raygo.ObjectID{id})
+		owner.all([]model.ObjectID{id})
 	}
 }
 
@@ -101,7 +101,7 @@ func cpuTime(b *testing.B) time.Duration {
 // BenchmarkBacklog is the CPU time that a task costs all peers and the test's simulation together,
 // while many others wait. It must not grow with their number.
 func BenchmarkBacklog(b *testing.B) {
-	run := func(name string, peers int, far bool, vary func(*raygo.Options, int)) {
+	run := func(name string, peers int, far bool, vary func(*model.Options, int)) {
 		for _, tasks := range []int{10_000, 100_000} {
 			b.Run(fmt.Sprintf("%s/tasks=%d", name, tasks), func(b *testing.B) {
 				runtime.GC()

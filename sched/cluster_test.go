@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,11 +21,11 @@ type cluster struct {
 	lag    time.Duration
 	kinds  map[string]*kind
 	sent   map[string]int // messages by type
-	runs   map[raygo.TaskID]int
-	where  map[raygo.TaskID]*site
+	runs   map[model.TaskID]int
+	where  map[model.TaskID]*site
 	byID   map[string]*site
 	quick  bool // do not check the laws after each step
-	ranAt  func(raygo.TaskID)
+	ranAt  func(model.TaskID)
 	onSend func(to string, m msg.Message)
 	onEnd  func(*site, *msg.Ended)
 	breaks map[[2]string]int // of links, counted: what is on its way is lost with one
@@ -61,7 +61,7 @@ func (h *eventHeap) Pop() any {
 func newCluster(t testing.TB, n int, cpus float64) *cluster {
 	tw := &cluster{
 		t: t, now: time.Unix(1000, 0), lag: 200 * time.Microsecond, kinds: map[string]*kind{}, sent: map[string]int{},
-		runs: map[raygo.TaskID]int{}, where: map[raygo.TaskID]*site{}, byID: map[string]*site{},
+		runs: map[model.TaskID]int{}, where: map[model.TaskID]*site{}, byID: map[string]*site{},
 	}
 	for i := range n {
 		tw.add(fmt.Sprintf("p%d", i), cpus, nil)
@@ -79,11 +79,11 @@ func (tw *cluster) add(id string, cpus float64, labels map[string]string, more .
 	}
 	s := &site{
 		tw: tw, id: id, tag: uint32(len(tw.sites) + 1), c: New(cfg), names: map[msg.ClassID]string{},
-		procs: map[msg.WorkerID]raygo.ProcID{}, store: map[raygo.ObjectID]bool{},
-		values: map[raygo.ObjectID]msg.Value{}, execs: map[raygo.TaskID]*msg.Execute{},
-		waits: map[raygo.ObjectID]func(msg.Value){}, outcome: map[uint32]raygo.CancelOutcome{},
-		streams: map[raygo.TaskID]*msg.StreamState{}, credits: map[raygo.TaskID]uint32{},
-		resumes: map[raygo.TaskID]func(){},
+		procs: map[msg.WorkerID]model.ProcID{}, store: map[model.ObjectID]bool{},
+		values: map[model.ObjectID]msg.Value{}, execs: map[model.TaskID]*msg.Execute{},
+		waits: map[model.ObjectID]func(msg.Value){}, outcome: map[uint32]model.CancelOutcome{},
+		streams: map[model.TaskID]*msg.StreamState{}, credits: map[model.TaskID]uint32{},
+		resumes: map[model.TaskID]func(){},
 		queues:  map[msg.WorkerID][]*msg.Execute{},
 	}
 	tw.byID[id] = s
@@ -98,9 +98,9 @@ func (tw *cluster) add(id string, cpus float64, labels map[string]string, more .
 }
 
 func (s *site) up(cfg Config) *msg.PeerUp {
-	totals := map[string]raygo.Quantity{
-		raygo.CPU: cfg.Resources.CPU, raygo.Memory: raygo.Quantity(cfg.Resources.Memory),
-		raygo.GPU: q(float64(len(cfg.Resources.GPUIDs))),
+	totals := map[string]model.Quantity{
+		model.CPU: cfg.Resources.CPU, model.Memory: model.Quantity(cfg.Resources.Memory),
+		model.GPU: q(float64(len(cfg.Resources.GPUIDs))),
 	}
 	maps.Copy(totals, cfg.Resources.Custom)
 	return &msg.PeerUp{

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,9 +21,9 @@ func (s *site) copy(e *msg.CopyHere) {
 }
 
 // keep puts an object of which there are to be n copies.
-func (s *site) keep(n int) raygo.ObjectID {
+func (s *site) keep(n int) model.ObjectID {
 	s.seq++
-	id := raygo.NewTaskID(s.job, s.driver, s.seq).Object(0)
+	id := model.NewTaskID(s.job, s.driver, s.seq).Object(0)
 	s.store[id] = true
 	s.step(&msg.Put{Object: id, Proc: s.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
 	s.step(&msg.Replicate{Proc: s.driver, Object: id, Copies: n})
@@ -31,7 +31,7 @@ func (s *site) keep(n int) raygo.ObjectID {
 }
 
 // copies fails the test unless so many peers have an object.
-func (tw *cluster) copies(id raygo.ObjectID, want int) {
+func (tw *cluster) copies(id model.ObjectID, want int) {
 	tw.t.Helper()
 	var at []string
 	for _, s := range tw.sites {
@@ -50,7 +50,7 @@ func (tw *cluster) slow(but *site, d time.Duration) (asked func() []*site) {
 	var who []*site
 	for _, s := range tw.sites {
 		if s != but {
-			s.copying = func(id raygo.ObjectID) {
+			s.copying = func(id model.ObjectID) {
 				who = append(who, s)
 				tw.after(d, func() {
 					if !s.dead {
@@ -80,7 +80,7 @@ func TestCopyOfAPeerThatDies(t *testing.T) {
 	tw.kill(asked()[1]) // one that has its copy
 	tw.run(10 * time.Second)
 	tw.copies(id, 3)
-	a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+	a.step(&msg.Release{Proc: a.driver, Objects: []model.ObjectID{id}})
 	tw.run(time.Second)
 	tw.copies(id, 0)
 }
@@ -91,7 +91,7 @@ func TestCopyRefused(t *testing.T) {
 	a := tw.sites[0].start()
 	refusals := 0
 	refuse := func(s *site) {
-		s.copying = func(id raygo.ObjectID) {
+		s.copying = func(id model.ObjectID) {
 			refusals++
 			s.step(&msg.Evicted{Object: id})
 		}
@@ -121,9 +121,9 @@ func TestCopyNeverMade(t *testing.T) {
 	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].start()
 	for _, s := range tw.sites[1:4] {
-		s.copying = func(raygo.ObjectID) {}
+		s.copying = func(model.ObjectID) {}
 	}
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 10 {
 		ids = append(ids, a.keep(2))
 	}
@@ -138,10 +138,10 @@ func TestCopyAtAPeerThatCannotOpenTheJob(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	for _, s := range tw.sites[1:3] { // it has the job of somebody else
-		s.copying = func(raygo.ObjectID) {}
+		s.copying = func(model.ObjectID) {}
 		s.step(&msg.Received{From: tw.sites[3].id, Msg: &msg.JobOpen{Job: a.job}})
 	}
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 10 {
 		ids = append(ids, a.keep(2))
 	}
@@ -233,7 +233,7 @@ func TestCopiesAfterATakeover(t *testing.T) {
 			tw.run(time.Minute)
 			tw.copies(first, 3)
 			tw.copies(id, 3)
-			tw.nothingLeft(a.job, []raygo.ObjectID{first, id})
+			tw.nothingLeft(a.job, []model.ObjectID{first, id})
 		})
 	}
 }
@@ -244,7 +244,7 @@ func TestWantedCopiesOutliveTheOwner(t *testing.T) {
 	a := tw.sites[0].startDetached()
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(tw.sites[1])))
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{made})
+	a.all([]model.ObjectID{made})
 	tw.slow(a, time.Hour)
 	a.step(&msg.Replicate{Proc: a.driver, Object: made, Copies: 3})
 	tw.run(time.Second)
@@ -287,12 +287,12 @@ func TestAllHoldersLeave(t *testing.T) {
 		tw.run(time.Second)
 		used := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(x)), made)
 		tw.run(time.Second)
-		a.all([]raygo.ObjectID{made, used})
+		a.all([]model.ObjectID{made, used})
 		if a.store[made] || !b.store[made] || !x.store[made] {
 			t.Fatal("it is not where it should be")
 		}
 		wanted := false
-		a.copying = func(raygo.ObjectID) { wanted = true }
+		a.copying = func(model.ObjectID) { wanted = true }
 		b.step(&msg.Drain{})
 		tw.run(10 * time.Millisecond)
 		if wanted || a.c.SoleAt(b.id) != 0 {
@@ -366,7 +366,7 @@ func TestAllLeave(t *testing.T) {
 		t.Fatal("it is not where it should be")
 	}
 	for _, s := range tw.sites {
-		s.copying = func(raygo.ObjectID) {} // none is made
+		s.copying = func(model.ObjectID) {} // none is made
 		s.step(&msg.Drain{})
 	}
 	tw.run(time.Second)
@@ -382,7 +382,7 @@ func TestOwnerCannotCopyWhatLeaves(t *testing.T) {
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, onPeer(b)))
 	tw.run(time.Second)
 	tried := 0
-	a.copying = func(id raygo.ObjectID) {
+	a.copying = func(id model.ObjectID) {
 		tried++
 		a.step(&msg.Evicted{Object: id})
 	}

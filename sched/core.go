@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/internal/directory"
@@ -45,14 +45,14 @@ type Core struct {
 	directory *directory.Directory
 
 	// jobs has the jobs that are open here. One that has ended stays until its last worker is gone.
-	jobs map[raygo.JobID]*jobHere
+	jobs map[model.JobID]*jobHere
 
 	// classes has the classes of the jobs that have not ended, by this peer's number for each.
 	classes map[msg.ClassID]*classHere
 
 	// procs has the processes that are attached here, and those at linked peers that belong to a
 	// job which this peer owns.
-	procs map[raygo.ProcID]*proc
+	procs map[model.ProcID]*proc
 
 	// peers has the other peers to which there is a link now. peerOrder has the same ones, sorted
 	// by ID, for loops that must not depend on the order of a map.
@@ -94,8 +94,8 @@ func New(cfg Config) *Core {
 	cfg.WorkerIdle = max(cfg.WorkerIdle, 0)
 	c := &Core{
 		cfg: cfg, step: msg.Step{Rand: rand.New(rand.NewPCG(cfg.Seed, 0x7261_7967_6f))},
-		jobs: map[raygo.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},
-		procs: map[raygo.ProcID]*proc{}, peers: map[string]*peer{},
+		jobs: map[model.JobID]*jobHere{}, classes: map[msg.ClassID]*classHere{},
+		procs: map[model.ProcID]*proc{}, peers: map[string]*peer{},
 	}
 	c.step.Grace = cmp.Or(max(cfg.Grace, 0), msg.DefaultGrace)
 	c.step.Drains = msg.Drains{}
@@ -222,12 +222,12 @@ func (c *Core) route(ev msg.Event) {
 func (c *Core) routeNews(ev msg.Event) {
 	switch e := ev.(type) {
 	case *msg.Copied:
-		for some := range slices.Chunk(append([]raygo.ObjectID{e.Object}, e.More...), maxNamed) {
+		for some := range slices.Chunk(append([]model.ObjectID{e.Object}, e.More...), maxNamed) {
 			c.toOwner(e.Object.Job(), &msg.Holds{Objects: some})
 		}
 	case *msg.Evicted:
 		c.expose(e.Object)
-		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []raygo.ObjectID{e.Object}})
+		c.toOwner(e.Object.Job(), &msg.Drops{Objects: []model.ObjectID{e.Object}})
 	case *msg.Named:
 		c.expose(e.Object)
 		c.toOwner(e.Object.Job(), new(msg.NamedAs(*e)))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -41,7 +41,7 @@ func (m *market) answer(peer string, message msg.Message) {
 		m.free[peer] += m.offered[peer]
 		m.wanted[peer], m.offered[peer] = 0, 0
 	case *msg.Bring:
-		holds := &msg.Holds{Objects: []raygo.ObjectID{e.Sources[0].Object}}
+		holds := &msg.Holds{Objects: []model.ObjectID{e.Sources[0].Object}}
 		m.inbox = append(m.inbox, &msg.Received{From: peer, Msg: holds})
 	case *msg.Assign:
 		for _, t := range e.Tasks {
@@ -72,10 +72,10 @@ func (m *market) offer(peer string, round uint64) {
 
 // submitPair submits two loads and a task that reads both.
 func (m *market) submitPair() {
-	var made []raygo.ObjectID
+	var made []model.ObjectID
 	for i := range 3 {
 		m.seq++
-		e := &msg.Submit{Task: raygo.NewTaskID(m.job, 1, m.seq), Class: 1, Proc: 1}
+		e := &msg.Submit{Task: model.NewTaskID(m.job, 1, m.seq), Class: 1, Proc: 1}
 		if i == 2 {
 			e.Deps = made[:2:2]
 		}
@@ -94,11 +94,11 @@ func BenchmarkDecision(b *testing.B) {
 				b.Skip("its set-up takes long")
 			}
 			m := &market{
-				bench: newBench(0, raygo.DefaultOptions()),
+				bench: newBench(0, model.DefaultOptions()),
 				free:  map[string]int{}, wanted: map[string]int{}, offered: map[string]int{},
 			}
 			for i := range c.peers {
-				id, totals := fmt.Sprint("p", i), map[string]raygo.Quantity{raygo.CPU: 2 * raygo.Unit}
+				id, totals := fmt.Sprint("p", i), map[string]model.Quantity{model.CPU: 2 * model.Unit}
 				m.free[id] = 2
 				m.step(&msg.PeerUp{Peer: id, Tag: uint32(i + 1), Totals: totals})
 			}

@@ -3,7 +3,7 @@ package sched
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -23,7 +23,7 @@ func (c *Core) Logs() (all []LogView) {
 }
 
 // Followers lists the followers of another peer's job that is open here, as its owner last named them.
-func (c *Core) Followers(id raygo.JobID) []string {
+func (c *Core) Followers(id model.JobID) []string {
 	if j := c.liveJob(id); j != nil && j.session != nil {
 		return j.session.Followers()
 	}
@@ -35,7 +35,7 @@ type Unsaved = owner.Unsaved
 
 // Unsaved reports on a detached job that this peer owns: on what one process brought into it, or with 0
 // on all of it.
-func (c *Core) Unsaved(id raygo.JobID, proc raygo.ProcID) (u Unsaved, ok bool) {
+func (c *Core) Unsaved(id model.JobID, proc model.ProcID) (u Unsaved, ok bool) {
 	if j := c.liveJob(id); j != nil && j.leadsLog() {
 		return j.own.Unsaved(proc), true
 	}
@@ -89,7 +89,7 @@ func (j *jobHere) sayToSelf(message msg.Message) {
 }
 
 // retain returns a message that a session may keep, and its optionsOf. It copies what belongs to the core's caller.
-func (j *jobHere) retain(message msg.Message) (msg.Message, *raygo.Options) {
+func (j *jobHere) retain(message msg.Message) (msg.Message, *model.Options) {
 	switch m := message.(type) {
 	case *msg.Submit:
 		message = new(*m)
@@ -100,7 +100,7 @@ func (j *jobHere) retain(message msg.Message) (msg.Message, *raygo.Options) {
 }
 
 // optionsOf returns the options of a Submit's class, and nil for any other message.
-func (j *jobHere) optionsOf(message msg.Message) *raygo.Options {
+func (j *jobHere) optionsOf(message msg.Message) *model.Options {
 	if call, ok := message.(*msg.Submit); ok {
 		return &j.c.classes[call.Class].spec.Options
 	}
@@ -164,7 +164,7 @@ func (b *reportBatch) flush() {
 // failoverHost is the core as package failover sees it.
 type failoverHost struct{ c *Core }
 
-func (h failoverHost) Open(id raygo.JobID, peer string) { ownerHost(h).Open(id, peer) }
+func (h failoverHost) Open(id model.JobID, peer string) { ownerHost(h).Open(id, peer) }
 
 func (h failoverHost) Introduce(peer string, class msg.ClassID) {
 	h.c.peers[peer].introduce(h.c.classes[class])
@@ -207,7 +207,7 @@ func (h failoverHost) Own(log *failover.Replica, state *job.State) bool {
 
 // Yield turns this peer from a job's owner into one of its executors. The processes here note their
 // refs, so that they can tell the next owner.
-func (h failoverHost) Yield(id raygo.JobID, to string, session *failover.Session) {
+func (h failoverHost) Yield(id model.JobID, to string, session *failover.Session) {
 	c, j := h.c, h.c.jobs[id]
 	for _, p := range c.sortedProcs() {
 		switch {
@@ -231,7 +231,7 @@ func (h failoverHost) Yield(id raygo.JobID, to string, session *failover.Session
 	c.emit(&msg.JobMoved{Job: id, Owner: to})
 }
 
-func (h failoverHost) Close(id raygo.JobID, reason string, force bool) {
+func (h failoverHost) Close(id model.JobID, reason string, force bool) {
 	if j := h.c.liveJob(id); j != nil {
 		for _, p := range h.c.peerOrder {
 			delete(p.opened, id) // it is not over for them
@@ -240,7 +240,7 @@ func (h failoverHost) Close(id raygo.JobID, reason string, force bool) {
 	}
 }
 
-func (h failoverHost) End(id raygo.JobID) {
+func (h failoverHost) End(id model.JobID) {
 	j := h.c.liveJob(id)
 	if j != nil && j.own != nil {
 		j.own.ClearDisks()
@@ -256,7 +256,7 @@ func (h failoverHost) End(id raygo.JobID) {
 
 // Move gives a job that runs here another owner. The numbers of classes were the old owner's, so
 // the classes are matched anew by their definitions.
-func (h failoverHost) Move(id raygo.JobID, owner string) {
+func (h failoverHost) Move(id model.JobID, owner string) {
 	j := h.c.jobs[id]
 	j.owner.forgetClasses(j)
 	j.owner, j.unbound = h.c.peers[owner], map[string][]*classHere{}
@@ -272,11 +272,11 @@ func (h failoverHost) Move(id raygo.JobID, owner string) {
 	h.c.emit(&msg.JobMoved{Job: id, Owner: owner})
 }
 
-func (h failoverHost) Attempts(id raygo.JobID) []msg.Mark { return h.c.jobs[id].attempts() }
+func (h failoverHost) Attempts(id model.JobID) []msg.Mark { return h.c.jobs[id].attempts() }
 
-func (h failoverHost) HasActors(id raygo.JobID) bool { return h.c.jobs[id].run.HasActors() }
+func (h failoverHost) HasActors(id model.JobID) bool { return h.c.jobs[id].run.HasActors() }
 
-func (h failoverHost) HasDriver(id raygo.JobID) bool { return h.c.procs[h.c.jobs[id].driver] != nil }
+func (h failoverHost) HasDriver(id model.JobID) bool { return h.c.procs[h.c.jobs[id].driver] != nil }
 
 // detachedOwner is a job that this peer owns, as package failover sees it.
 type detachedOwner struct{ *jobHere }

@@ -3,7 +3,7 @@ package sched
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -12,7 +12,7 @@ import (
 // startDetached makes a job that outlives its driver.
 func (s *site) startDetached() *site {
 	s.nextP++
-	s.job, s.driver = raygo.JobID{byte(s.tag)}, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
+	s.job, s.driver = model.JobID{byte(s.tag)}, model.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
 	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver, Detached: true})
 	return s
 }
@@ -35,7 +35,7 @@ func (tw *cluster) endWith(s *site, word msg.Proof) {
 }
 
 // ownerOf is the one site that owns a job.
-func (tw *cluster) ownerOf(id raygo.JobID) *site {
+func (tw *cluster) ownerOf(id model.JobID) *site {
 	tw.t.Helper()
 	var owner *site
 	for _, s := range tw.sites {
@@ -53,26 +53,26 @@ func (tw *cluster) ownerOf(id raygo.JobID) *site {
 }
 
 // attach has a program at s go on with a job.
-func (s *site) attach(id raygo.JobID) {
+func (s *site) attach(id model.JobID) {
 	if owner := s.tw.ownerOf(id); owner != s {
 		owner.step(&msg.JobShown{Job: id, Peer: s.id})
 		s.tw.run(10 * time.Millisecond)
 	}
 	s.nextP++
-	s.job, s.driver, s.seq = id, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP)), 0
+	s.job, s.driver, s.seq = id, model.ProcID(uint64(s.tag)<<32|uint64(s.nextP)), 0
 	s.step(&msg.JobAttached{Job: id, Driver: s.driver})
 	s.tw.run(10 * time.Millisecond)
 }
 
 // take has the program at s hold objects and ask for them.
-func (s *site) take(ids ...raygo.ObjectID) {
+func (s *site) take(ids ...model.ObjectID) {
 	s.step(&msg.Borrow{Proc: s.driver, Objects: ids})
 	s.want(ids...)
 }
 
 // nothingLeft drops what programs hold and checks that the objects are gone, but
 // for what the job itself keeps: the refs of its first driver.
-func (tw *cluster) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
+func (tw *cluster) nothingLeft(id model.JobID, objects []model.ObjectID) {
 	tw.t.Helper()
 	owner := tw.ownerOf(id)
 	for _, s := range tw.sites {
@@ -95,19 +95,19 @@ func (tw *cluster) nothingLeft(id raygo.JobID, objects []raygo.ObjectID) {
 	}
 }
 
-func (s *site) owns(id raygo.JobID) bool {
+func (s *site) owns(id model.JobID) bool {
 	j := s.c.jobs[id]
 	return j != nil && !j.ended && j.owner == nil
 }
 
 // isFollowed reports whether all followers have what the owner of a job knows, but
 // for the last moments: then this owner and the next one may die.
-func (s *site) isFollowed(id raygo.JobID) bool {
+func (s *site) isFollowed(id model.JobID) bool {
 	j := s.c.jobs[id]
 	return len(j.view().Followers) > 0
 }
 
-func (s *site) attachedTo(id raygo.JobID) bool {
+func (s *site) attachedTo(id model.JobID) bool {
 	j := s.c.jobs[id]
 	return j != nil && !j.ended && s.c.procs[s.driver] != nil
 }

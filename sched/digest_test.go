@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -34,7 +34,7 @@ func TestARetryIsComparedWithTheItemsThatItRepeats(t *testing.T) {
 					})
 				}
 				if e.Attempt == 0 {
-					s.fail(e, raygo.StatusRetry)
+					s.fail(e, model.StatusRetry)
 				} else {
 					s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Items: 2})
 				}

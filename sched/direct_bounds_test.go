@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,7 +21,7 @@ func (k *talk) wantReached(s *site, bound msg.Bound) {
 func TestCallsBeyondAFullRouteGoThroughTheOwner(t *testing.T) {
 	k := newTalk(t)
 	args := make([]byte, 1<<20)
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 17 {
 		ids = append(ids, k.call(k.echo, withArgs(args)))
 	}
@@ -35,7 +35,7 @@ func TestCallsBeyondWhatAPeerServesGoThroughTheOwner(t *testing.T) {
 	k.quick = true
 	args := make([]byte, 1<<20)
 	e := k.begun(k.call(k.hang))
-	results := map[*site][]raygo.ObjectID{}
+	results := map[*site][]model.ObjectID{}
 	for i := range 17 {
 		s := k.add(fmt.Sprint("caller", i), 1, nil, onNeed)
 		s.job = k.owner.job
@@ -74,7 +74,7 @@ func TestAFullTableSendsCallsThroughTheOwnerAndMakesRoom(t *testing.T) {
 	k.quick = true
 	stream := k.stream(true)
 	value := msg.Value{Kind: msg.Inline, Bytes: make([]byte, 64<<10)}
-	var puts []raygo.ObjectID
+	var puts []model.ObjectID
 	for range 1024 {
 		puts = append(puts, k.caller.put(value))
 	}
@@ -107,7 +107,7 @@ func TestMessagesOfARouteStaySmall(t *testing.T) {
 	}
 	k.far.unread = map[msg.WorkerID][]msg.Result{}
 	instant := k.near.define("instant", &kind{}, methodOpts(0))
-	ids := []raygo.ObjectID{k.call(instant, deps(k.call(k.echo).Task()))} // The others wait behind it.
+	ids := []model.ObjectID{k.call(instant, deps(k.call(k.echo).Task()))} // The others wait behind it.
 	for range 10 {
 		ids = append(ids, k.call(instant, withArgs(make([]byte, 600<<10))))
 	}
@@ -146,7 +146,7 @@ func TestTheOwnerGetsAllCountsAndASampleOfPrivateCalls(t *testing.T) {
 	}
 	k.run(100 * time.Millisecond)
 	e := k.begun(k.call(k.hang))
-	k.far.fail(e, raygo.StatusFailed)
+	k.far.fail(e, model.StatusFailed)
 	k.run(10 * time.Second)
 	if got := fmt.Sprint(sampled); got != "map[hang:1 instant:1000]" {
 		t.Errorf("the samples have %s", got)
@@ -215,7 +215,7 @@ func TestTheCountOfADirectCallsOwnCallsTravelsWithItsResult(t *testing.T) {
 func TestLongErrorsMakeTheSampleSmaller(t *testing.T) {
 	k := newTalk(t)
 	tally := lastSent[*msg.Tally](k.cluster)
-	failed := k.caller.put(msg.Fail(raygo.Fail(raygo.CodeApp, "%030000d", 0)))
+	failed := k.caller.put(msg.Fail(model.Fail(model.CodeApp, "%030000d", 0)))
 	for range 100 {
 		k.call(k.echo, deps(failed.Task()))
 	}

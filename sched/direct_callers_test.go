@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -14,13 +14,13 @@ import (
 func TestSomeProcessesKeepNothingPrivate(t *testing.T) {
 	for name, test := range map[string]struct {
 		kind    *kind
-		options raygo.Options
+		options model.Options
 		why     msg.Detour
 	}{
-		"a submitted program": {hanging, opts(func(o *raygo.Options) { o.Name = ipc.ScriptName }), msg.DetourOff},
-		"a constructor":       {hanging, actorOpts(0, raygo.ActorOptions{}), msg.DetourCreation},
+		"a submitted program": {hanging, opts(func(o *model.Options) { o.Name = ipc.ScriptName }), msg.DetourOff},
+		"a constructor":       {hanging, actorOpts(0, model.ActorOptions{}), msg.DetourCreation},
 		"an actor with checkpoints": {
-			idleActor, actorOpts(-1, raygo.ActorOptions{Checkpoint: true}), msg.DetourCheckpoints,
+			idleActor, actorOpts(-1, model.ActorOptions{Checkpoint: true}), msg.DetourCheckpoints,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestAReportDoesNotWaitForACallThatItsActorHas(t *testing.T) {
 	k.far.mute = true
 	k.near.finish(e, inline(""))
 	k.run(10 * time.Millisecond)
-	k.owner.all([]raygo.ObjectID{e.Task.Object(0)})
+	k.owner.all([]model.ObjectID{e.Task.Object(0)})
 }
 
 func TestAReportLeavesWhenTheStreamThatItWaitsForIsClosed(t *testing.T) {
@@ -168,7 +168,7 @@ func TestPublishingAtRandomTakesEveryWayToTheOwner(t *testing.T) {
 	}
 	const rounds = 100
 	for range rounds {
-		ids := []raygo.ObjectID{caller.submit(echo, on(k.callee)), caller.submit(echo, on(randomCallee))}
+		ids := []model.ObjectID{caller.submit(echo, on(k.callee)), caller.submit(echo, on(randomCallee))}
 		k.run(100 * time.Millisecond)
 		from.all(ids)
 		caller.release(ids...)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -39,8 +39,8 @@ func (k *talk) route() msg.Route {
 // order gives a peer an order in the owner's name.
 func (k *talk) order(s *site, m *msg.RouteOrder) { s.step(&msg.Received{From: k.owner.id, Msg: m}) }
 
-func (k *talk) unplacedActor() raygo.TaskID {
-	return k.actorAt(k.far, func(o *raygo.Options) { o.CPU, o.Strategy = q(2), raygo.Strategy{} })
+func (k *talk) unplacedActor() model.TaskID {
+	return k.actorAt(k.far, func(o *model.Options) { o.CPU, o.Strategy = q(2), model.Strategy{} })
 }
 
 func TestTheOwnerForgetsTheBrokenRoutesOfACaller(t *testing.T) {
@@ -79,7 +79,7 @@ func TestARouteToADeadActorIsNotAskedForAgain(t *testing.T) {
 	k.run(10 * time.Millisecond)
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: actor, Force: true})
 	k.run(10 * time.Second)
-	k.wantFailure(k.caller.callOf(actor, echoing), raygo.CodeActorDied)
+	k.wantFailure(k.caller.callOf(actor, echoing), model.CodeActorDied)
 	if n := len(log.requests[msg.RouteOpen]); n != 1 {
 		t.Errorf("it was asked for %d times", n)
 	}
@@ -91,7 +91,7 @@ func TestAGrantStaysBehindAFullMailbox(t *testing.T) {
 	late := k.speakerAt(k.near)
 	e := k.begun(k.driver.callOf(k.callee, hanging))
 	instant := k.owner.define("instant", &kind{}, methodOpts(0))
-	var last raygo.ObjectID
+	var last model.ObjectID
 	for range 2000 {
 		last = k.driver.submit(instant, on(k.callee))
 	}
@@ -113,7 +113,7 @@ func TestAGrantIsRenewedIfACallBeforeItComesBackFromTheLog(t *testing.T) {
 	}
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: cancelled.Task()})
 	k.run(time.Second)
-	k.owner.all([]raygo.ObjectID{next})
+	k.owner.all([]model.ObjectID{next})
 	if runs, grants := k.runs[cancelled.Task()], log.orders[msg.RouteGrant]; runs > 0 || len(grants) > 0 {
 		t.Errorf("the cancelled call has run %d times, and %d grants have followed it", runs, len(grants))
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -17,7 +17,7 @@ func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
 		k.wantValue(k.call(k.echo))
 		forged := **last
 		forged.Calls = slices.Clone(forged.Calls)
-		forged.Calls[0].Call.Task = raygo.NewTaskID(k.owner.job, k.owner.driver, 1000)
+		forged.Calls[0].Call.Task = model.NewTaskID(k.owner.job, k.owner.driver, 1000)
 		k.far.step(&msg.Received{From: k.near.id, Msg: &forged})
 		k.wantValue(k.call(k.echo))
 		if k.runs[forged.Calls[0].Call.Task] > 0 {
@@ -64,19 +64,19 @@ func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
 		k.near.step(&msg.Put{
 			Object: id, Proc: k.caller.proc, Value: storedAt(k.near, k.driver.nextID().Object(0)), WasPrivate: true,
 		})
-		k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{id}})
-		k.wantFailure(id, raygo.CodeRefused)
+		k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []model.ObjectID{id}})
+		k.wantFailure(id, model.CodeRefused)
 	})
 	t.Run("a call without a handle", func(t *testing.T) {
 		k := newTalk(t)
-		k.wantFailure(k.caller.submit(k.echo), raygo.CodeRefused)
+		k.wantFailure(k.caller.submit(k.echo), model.CodeRefused)
 	})
 }
 
 func TestCallsOnAnUnknownRouteAreTurnedAway(t *testing.T) {
 	k := newTalk(t)
 	last := lastSent[*msg.DirectAnswers](k.cluster)
-	for _, job := range []raygo.JobID{k.owner.job, {99}} {
+	for _, job := range []model.JobID{k.owner.job, {99}} {
 		k.far.step(&msg.Received{From: k.near.id, Msg: &msg.DirectCalls{Job: job, Route: 7}})
 		if m := *last; m == nil || m.Job != job || !m.Closed || m.Received != msg.UnknownCount {
 			t.Errorf("the answer is %+v", m)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestADirectCallStaysBehindOneThatWaitsForACopy(t *testing.T) {
 	k := newTalk(t, unordered)
 	wantOrder := k.watchOrder()
-	k.owner.copying = func(id raygo.ObjectID) {
+	k.owner.copying = func(id model.ObjectID) {
 		k.after(50*time.Millisecond, func() { k.owner.step(&msg.Copied{Object: id}) })
 	}
 	medium := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
@@ -28,7 +28,7 @@ func TestADirectCallStaysBehindTheKillOfItsActor(t *testing.T) {
 			k.caller.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: k.callee, Force: true})
 		},
 		"request": func(k *talk) {
-			o := raygo.Options{NumReturns: 1, Request: &raygo.Request{Op: raygo.OpKillActor}}
+			o := model.Options{NumReturns: 1, Request: &model.Request{Op: model.OpKillActor}}
 			k.call(k.near.define("kill", nil, o))
 		},
 	} {
@@ -36,7 +36,7 @@ func TestADirectCallStaysBehindTheKillOfItsActor(t *testing.T) {
 			k := newTalk(t)
 			k.owner.far = 20 * time.Millisecond
 			kill(k)
-			k.wantFailure(k.call(k.echo), raygo.CodeActorDied)
+			k.wantFailure(k.call(k.echo), model.CodeActorDied)
 		})
 	}
 }
@@ -66,7 +66,7 @@ func TestADirectCallStaysBehindTheDriversEarlierCalls(t *testing.T) {
 	k.quick = true
 	e := k.begun(k.driver.callOf(k.callee, hanging))
 	echo := k.owner.define("echo", echoing, methodOpts(0))
-	var last raygo.ObjectID
+	var last model.ObjectID
 	for range 600 { // That is more than the owner sends ahead.
 		last = k.driver.submit(echo, on(k.callee))
 	}
@@ -84,7 +84,7 @@ func TestADirectCallStaysBehindTheCallsOfADirectCallThatHasReturned(t *testing.T
 		e := k.occupy(relay, k.caller)
 		wantOrder := k.watchOrder()
 		k.owner.far = 20 * time.Millisecond
-		var last raygo.ObjectID
+		var last model.ObjectID
 		for inner := relay.within(e); calls > 0; calls-- {
 			last = inner.callOf(k.callee, echoing, oversized)
 		}
@@ -99,7 +99,7 @@ func TestADirectCallWhoseOwnCallsHaveEndedAnswersDirectly(t *testing.T) {
 	relay := k.speakerAt(k.far)
 	e := k.occupy(relay, k.caller)
 	relay.within(e).callOf(k.callee, echoing, oversized)
-	relay.within(e).submit(k.far.define("spread", echoing, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread}))))
+	relay.within(e).submit(k.far.define("spread", echoing, opts(strategy(model.Strategy{Kind: model.StrategySpread}))))
 	k.run(100 * time.Millisecond)
 	relay.finish(e, inline(""))
 	k.wantValue(e.Task.Object(0))
@@ -130,8 +130,8 @@ func TestAReportWaitsOnlyUntilTheActorHasItsTasksCalls(t *testing.T) {
 }
 
 func TestACancelReachesWhatADirectCallHasStarted(t *testing.T) {
-	spread := opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread}))
-	for name, o := range map[string]raygo.Options{"private child": opts(), "published child": spread} {
+	spread := opts(strategy(model.Strategy{Kind: model.StrategySpread}))
+	for name, o := range map[string]model.Options{"private child": opts(), "published child": spread} {
 		t.Run(name, func(t *testing.T) {
 			k := newTalk(t)
 			relay := k.speakerAt(k.far)
@@ -140,7 +140,7 @@ func TestACancelReachesWhatADirectCallHasStarted(t *testing.T) {
 			k.run(100 * time.Millisecond)
 			k.caller.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: e.Task, Recursive: true})
 			k.run(time.Second)
-			if v := k.far.values[child]; v.Code != raygo.CodeCancelled {
+			if v := k.far.values[child]; v.Code != model.CodeCancelled {
 				t.Errorf("the child has the value %+v", v)
 			}
 		})
@@ -152,16 +152,16 @@ func TestClosingADirectStreamStopsItsGeneratorAndThatOnesCalls(t *testing.T) {
 		k := newTalk(t)
 		id := k.stream(false)
 		e := k.begun(id.Object(0))
-		var child raygo.ObjectID
+		var child model.ObjectID
 		if hasChild {
-			spread := opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread}))
+			spread := opts(strategy(model.Strategy{Kind: model.StrategySpread}))
 			child = k.far.speakerOf(k.callee).within(e).submit(k.far.define("child", hanging, spread))
 			k.run(100 * time.Millisecond)
 		}
 		k.caller.step(&msg.StreamClose{Proc: k.caller.proc, Task: id})
 		k.wantValue(k.call(k.echo))
 		k.run(time.Second)
-		if v := k.far.values[child]; hasChild && v.Code != raygo.CodeCancelled {
+		if v := k.far.values[child]; hasChild && v.Code != model.CodeCancelled {
 			t.Errorf("the child has the value %+v", v)
 		}
 		k.wantDetours(msg.DetourCancel, 0)
@@ -175,7 +175,7 @@ func TestACancelReachesWhatAPrivateTaskHasStarted(t *testing.T) {
 	child := k.near.speakerOf(parent).submit(k.near.define("child", hanging, onPeer(k.far)))
 	k.run(100 * time.Millisecond)
 	k.caller.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: parent, Recursive: true})
-	k.wantFailure(child, raygo.CodeCancelled)
+	k.wantFailure(child, model.CodeCancelled)
 }
 
 // The owner hears of the child only after it has passed the cancel on.
@@ -225,7 +225,7 @@ func TestACallThatIsLostOnItsRouteRunsOnce(t *testing.T) {
 
 func TestADirectCallStaysBehindTheCallsOfAConstructorThatHasReturned(t *testing.T) {
 	k := newTalk(t)
-	o := actorOpts(0, raygo.ActorOptions{})
+	o := actorOpts(0, model.ActorOptions{})
 	o.Strategy = onPeer(k.near).Strategy
 	actor := k.driver.submit(k.owner.define("constructor", hanging, o)).Task()
 	k.run(time.Second)
@@ -243,7 +243,7 @@ func TestACallThroughTheOwnerStaysBehindOneThatWaitsForACopy(t *testing.T) {
 	e := k.occupy(k.caller, k.driver)
 	wantOrder := k.watchOrder()
 	var delay time.Duration
-	k.owner.copying = func(id raygo.ObjectID) {
+	k.owner.copying = func(id model.ObjectID) {
 		delay += 100 * time.Millisecond
 		k.after(delay, func() { k.owner.step(&msg.Copied{Object: id}) })
 	}
@@ -265,5 +265,5 @@ func TestACancelReachesThePrivateChildOfATaskThatGoesOn(t *testing.T) {
 	k.begun(child)
 	delete(k.near.execs, e.Task) // So it ignores a request to stop.
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: e.Task, Recursive: true})
-	k.wantFailure(child, raygo.CodeCancelled)
+	k.wantFailure(child, model.CodeCancelled)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,7 +20,7 @@ func TestWaitingCancelsAreBounded(t *testing.T) {
 	for request := range uint32(limit + 1) {
 		k.owner.step(&msg.Cancel{Request: request + 1, Proc: k.driver.proc, Task: k.caller.nextID()})
 	}
-	if n, last := len(k.owner.outcome), k.owner.outcome[limit+1]; n != 1 || last != raygo.CancelUnreachable {
+	if n, last := len(k.owner.outcome), k.owner.outcome[limit+1]; n != 1 || last != model.CancelUnreachable {
 		t.Errorf("%d cancels were answered at once, and the last with %v", n, last)
 	}
 	k.wantReached(k.owner, msg.BoundPrivate)
@@ -28,7 +28,7 @@ func TestWaitingCancelsAreBounded(t *testing.T) {
 	k.run(3 * time.Second)
 	k.owner.mute = false
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: id.Task()})
-	k.wantFailure(id, raygo.CodeCancelled)
+	k.wantFailure(id, model.CodeCancelled)
 }
 
 func TestACancelOfAPublishedCallDoesNotNeedItsCallersPeer(t *testing.T) {
@@ -37,7 +37,7 @@ func TestACancelOfAPublishedCallDoesNotNeedItsCallersPeer(t *testing.T) {
 	k.begun(id)
 	k.near.mute = true
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.driver.proc, Task: id.Task()})
-	k.wantFailure(id, raygo.CodeCancelled)
+	k.wantFailure(id, model.CodeCancelled)
 }
 
 func TestARefInTextEndsWithTheProcessThatHasKeptItsValue(t *testing.T) {
@@ -47,7 +47,7 @@ func TestARefInTextEndsWithTheProcessThatHasKeptItsValue(t *testing.T) {
 	k.owner.take(id)
 	k.endCaller()
 	k.run(100 * time.Millisecond)
-	if v := k.owner.values[id]; v.Code != raygo.CodeObjectFreed {
+	if v := k.owner.values[id]; v.Code != model.CodeObjectFreed {
 		t.Errorf("the driver gets %+v (%v)", v, v.Failure)
 	}
 }
@@ -75,11 +75,11 @@ func TestAPartThatIsNamedEarlyIsFreedWithItsLastRef(t *testing.T) {
 func TestAFailedPartStaysWhileItsCallerHoldsIt(t *testing.T) {
 	k := newTalk(t)
 	id := k.call(k.near.define("parts", hanging, twoParts()))
-	k.far.fail(k.begun(id), raygo.StatusFailed)
+	k.far.fail(k.begun(id), model.StatusFailed)
 	k.run(3 * time.Second)
 	part := id.Task().Object(2)
 	k.owner.take(part)
-	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: []raygo.ObjectID{part}})
+	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: []model.ObjectID{part}})
 	k.run(3 * time.Second)
 	k.driver.release(part)
 	k.caller.release(id)
@@ -123,7 +123,7 @@ func TestAPublishedCallKeepsItsAgeAndItsParent(t *testing.T) {
 // A drain publishes the task, whose only peer offers no CPU by then.
 func TestARunningTaskIsNotRefusedWhenItIsPublished(t *testing.T) {
 	k := newTalk(t)
-	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: k.near.id}))
+	o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: k.near.id}))
 	id := k.caller.submit(k.near.define("pinned", &kind{run: time.Second}, o))
 	k.run(10 * time.Millisecond)
 	k.owner.step(k.near.up(Config{}))
@@ -140,7 +140,7 @@ func TestAnInterruptedDirectCallSaysWhatHasEndedItsActor(t *testing.T) {
 	k.far.far = time.Second // So the next incarnation starts after the call is published.
 	k.endCallee()
 	k.run(2 * time.Second)
-	k.wantFailure(id, raygo.CodeActorUnavailable)
+	k.wantFailure(id, model.CodeActorUnavailable)
 	if f := k.near.values[id].Failure; !strings.Contains(f.Message, "killed") {
 		t.Errorf("the error is %v", f)
 	}
@@ -170,9 +170,9 @@ func TestACancelSparesAnActorThatItsTaskCreatesMeanwhile(t *testing.T) {
 		e := k.occupy(relay, k.caller)
 		k.far.far = 50 * time.Millisecond
 		k.near.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: e.Task, Recursive: true, Force: force})
-		actor := relay.within(e).submit(k.far.define("actor", idleActor, actorOpts(0, raygo.ActorOptions{})))
+		actor := relay.within(e).submit(k.far.define("actor", idleActor, actorOpts(0, model.ActorOptions{})))
 		k.run(2 * time.Second)
-		k.wantFailure(e.Task.Object(0), raygo.CodeCancelled)
+		k.wantFailure(e.Task.Object(0), model.CodeCancelled)
 		if !k.isAlive(actor.Task()) {
 			t.Error("the actor has ended, although its creator has its handle")
 		}
@@ -187,7 +187,7 @@ func TestACallWhoseClaimIsLostIsStoppedAtItsActor(t *testing.T) {
 	k.unlink(k.far, k.owner, 500*time.Millisecond)
 	k.near.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: id.Task()})
 	k.run(time.Second)
-	if got := k.near.outcome[1]; got != raygo.CancelStopped {
+	if got := k.near.outcome[1]; got != model.CancelStopped {
 		t.Errorf("the outcome is %v", got)
 	}
 	k.wantValue(k.call(k.echo))
@@ -200,7 +200,7 @@ func TestAPublishedCallThatHasTimedOutLeavesNoAttemptBehind(t *testing.T) {
 	before := k.owner.c.Counts().Away
 	id := k.call(k.near.define("timed", hanging, o))
 	k.run(o.Timeout)
-	k.wantFailure(id, raygo.CodeTaskTimeout)
+	k.wantFailure(id, model.CodeTaskTimeout)
 	if n := k.owner.c.Counts().Away - before; n > 0 {
 		t.Errorf("the owner still waits for %d reports", n)
 	}
@@ -273,7 +273,7 @@ func TestAnExpectedValueOutlastsTheSweepOfClasses(t *testing.T) {
 	k.run(51 * time.Second)
 	k.far.finish(e, inline(""))
 	k.run(100 * time.Millisecond)
-	k.owner.all([]raygo.ObjectID{id})
+	k.owner.all([]model.ObjectID{id})
 }
 
 func TestAClosedStreamWithAnAwaitedItemIsClosedAtTheOwnerToo(t *testing.T) {
@@ -283,7 +283,7 @@ func TestAClosedStreamWithAnAwaitedItemIsClosedAtTheOwnerToo(t *testing.T) {
 	id := k.call(k.near.define("stream", hanging, o))
 	k.begun(id)
 	item := id.Task().Object(1)
-	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: []raygo.ObjectID{item}})
+	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: []model.ObjectID{item}})
 	k.near.step(&msg.StreamClose{Proc: k.caller.proc, Task: id.Task()})
 	k.unlink(k.near, k.far, time.Hour)
 	k.run(10 * time.Millisecond)
@@ -307,7 +307,7 @@ func TestTheEndOfAContextAsksNoOtherPeer(t *testing.T) {
 	k := newTalk(t)
 	k.owner.step(&msg.Cancel{
 		Proc: k.driver.proc, Task: k.caller.nextID(), Calls: []msg.Span{{From: 1, To: 2}},
-		Why: raygo.Fail(raygo.CodeCancelled, "its context has ended"),
+		Why: model.Fail(model.CodeCancelled, "its context has ended"),
 	})
 	if n := k.sent["*msg.Inquiry"]; n > 0 {
 		t.Errorf("there were %d inquiries", n)

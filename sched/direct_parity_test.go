@@ -4,22 +4,22 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // These tests check that a private call gets the guarantees, counts and penalties of one through the owner.
 
 func TestACallWithRetriesSurvivesThePeerOfItsCaller(t *testing.T) {
-	for name, call := range map[string]func(k *talk, task msg.ClassID) raygo.ObjectID{
-		"its method has returned": func(k *talk, task msg.ClassID) raygo.ObjectID {
+	for name, call := range map[string]func(k *talk, task msg.ClassID) model.ObjectID{
+		"its method has returned": func(k *talk, task msg.ClassID) model.ObjectID {
 			e := k.occupy(k.caller, k.driver)
 			id := k.caller.within(e).submit(task, on(k.callee))
 			k.near.finish(e, inline(""))
 			k.run(20 * time.Millisecond)
 			return id
 		},
-		"its ref was dropped": func(k *talk, task msg.ClassID) raygo.ObjectID {
+		"its ref was dropped": func(k *talk, task msg.ClassID) model.ObjectID {
 			id := k.caller.within(k.occupy(k.caller, k.driver)).submit(task, on(k.callee))
 			k.run(5 * time.Second)
 			k.wantDetours(msg.DetourOutlived, 0)
@@ -76,7 +76,7 @@ func TestAnActorFinishesTheCallsOfALostCallerThatHadItsLastHandle(t *testing.T) 
 
 func TestTheOwnerCountsUnfinishedAndLostPrivateCalls(t *testing.T) {
 	k := newTalk(t)
-	want := func(actor raygo.TaskID, unfinished, failed int) {
+	want := func(actor model.TaskID, unfinished, failed int) {
 		t.Helper()
 		a, _ := k.owner.c.Actor(actor)
 		if job := k.owner.c.Jobs()[0]; a.Calls != unfinished || job.Pending != unfinished || job.Failed != failed {
@@ -106,7 +106,7 @@ func TestAFullOwnerTakesPublishedValues(t *testing.T) {
 	k.owner = k.add("small", 0, nil, onNeed, func(c *Config) { c.MaxValues = 1 << 20 }).start()
 	k.near.job, k.driver = k.owner.job, &speaker{site: k.owner, proc: k.owner.driver}
 	k.caller = k.speakerAt(k.near)
-	var held []raygo.ObjectID
+	var held []model.ObjectID
 	for range 400 {
 		held = append(held, k.caller.put(msg.Value{Kind: msg.Inline, Bytes: make([]byte, 100<<10)}))
 	}
@@ -135,7 +135,7 @@ func TestNestedTasksLeaveAPeerWithAPenaltyToTheOwner(t *testing.T) {
 	withGPU.job = k.owner.job
 	id := k.speakerAt(withGPU).submit(withGPU.define("prepare", echoing, opts()))
 	k.run(time.Second)
-	withGPU.all([]raygo.ObjectID{id})
+	withGPU.all([]model.ObjectID{id})
 	k.wantDetours(msg.DetourOverflow, 1)
 
 	k.near.step(&msg.StoreUsed{Used: 0.9})
@@ -173,7 +173,7 @@ func TestTheCallsOfACancelledTaskGoThroughTheOwner(t *testing.T) {
 }
 
 // storesNextResult makes a call, and reports whether the callee's peer would store a medium result of it.
-func (k *talk) storesNextResult() (id raygo.ObjectID, stores bool) {
+func (k *talk) storesNextResult() (id model.ObjectID, stores bool) {
 	id = k.call(k.hang)
 	e := k.begun(id)
 	_, stores = k.far.c.StoresResults(e.Task)
@@ -184,7 +184,7 @@ func (k *talk) storesNextResult() (id raygo.ObjectID, stores bool) {
 
 func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 	k := newTalk(t)
-	var held []raygo.ObjectID
+	var held []model.ObjectID
 	next := func(want bool) {
 		t.Helper()
 		id, stores := k.storesNextResult()
@@ -215,7 +215,7 @@ func TestMediumResultsStayInTheirStoreIfTheyPileUpOrArePassedOn(t *testing.T) {
 
 func TestAStoredMediumResultOfADirectCallIsSafeBeforeItsCallerHearsOfIt(t *testing.T) {
 	k := newTalk(t)
-	k.near.copying = func(id raygo.ObjectID) {
+	k.near.copying = func(id model.ObjectID) {
 		k.after(time.Second, func() { k.near.step(&msg.Copied{Object: id}) })
 	}
 	id := k.call(k.hang)
@@ -268,7 +268,7 @@ func TestHeldResultsDoNotKeepOthersFromBeingCarried(t *testing.T) {
 
 func TestADirectAnswerDoesNotWaitForTheCopyOfAnotherResult(t *testing.T) {
 	k := newTalk(t)
-	k.near.copying = func(raygo.ObjectID) {}
+	k.near.copying = func(model.ObjectID) {}
 	id := k.call(k.hang)
 	k.far.store[id] = true
 	k.far.finish(k.begun(id), msg.Value{Kind: msg.Stored, Size: 50 << 10, Store: id})

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -72,15 +72,15 @@ func TestARouteEndsWithItsIncarnation(t *testing.T) {
 			k.unlink(k.far, k.owner, time.Hour)
 			k.owner.step(&msg.PeerDead{Peer: k.far.id, Exited: true})
 			k.run(4 * time.Second)
-			k.wantFailure(id, raygo.CodeActorDied)
+			k.wantFailure(id, model.CodeActorDied)
 		})
 	}
 }
 
 func TestARouteDoesNotKeepItsActor(t *testing.T) {
-	handOver := func(k *talk) raygo.ObjectID {
+	handOver := func(k *talk) model.ObjectID {
 		handle := handleOf(k.callee)
-		k.caller.step(&msg.Borrow{Proc: k.caller.proc, Objects: []raygo.ObjectID{handle}})
+		k.caller.step(&msg.Borrow{Proc: k.caller.proc, Objects: []model.ObjectID{handle}})
 		k.run(10 * time.Millisecond)
 		k.driver.release(handle)
 		return handle
@@ -162,14 +162,14 @@ func TestARouteThatDoesNotPayOffIsAskedForLessOften(t *testing.T) {
 
 func TestLargeArgumentsAndItemsGoThroughTheOwner(t *testing.T) {
 	k := newTalk(t)
-	var puts []raygo.TaskID
+	var puts []model.TaskID
 	for range 11 {
 		puts = append(puts, k.caller.put(msg.Value{Kind: msg.Inline, Bytes: make([]byte, 100<<10)}).Task())
 	}
 	k.wantValue(k.call(k.echo, deps(puts...)))
 	k.wantDetours(msg.DetourArguments, 1)
 
-	for i, o := range []raygo.Options{opts(), methodOpts(0)} {
+	for i, o := range []model.Options{opts(), methodOpts(0)} {
 		o.Generator = true
 		id := k.call(k.near.define(k.near.newName(), &kind{do: generate(2, time.Millisecond)}, o)).Task()
 		k.wantDetours(msg.DetourResult, i+1)
@@ -197,29 +197,29 @@ func TestAnInquiryIsRepeatedAfterABrokenLink(t *testing.T) {
 	k.run(2 * time.Second)
 	k.far.finish(e, inline(""))
 	k.run(100 * time.Millisecond)
-	k.owner.all([]raygo.ObjectID{id})
+	k.owner.all([]model.ObjectID{id})
 }
 
 func TestTheHistoryHasPrivateCalls(t *testing.T) {
 	k := newTalk(t)
-	records := map[*site]map[raygo.ObjectID]msg.Ended{k.owner: {}, k.near: {}, k.far: {}}
+	records := map[*site]map[model.ObjectID]msg.Ended{k.owner: {}, k.near: {}, k.far: {}}
 	k.onEnd = func(s *site, e *msg.Ended) { records[s][e.Task.Object(0)] = *e }
 	before := k.owner.c.Jobs()[0]
 	done, failed := k.call(k.echo), k.call(k.hang)
 	unsent := k.call(k.echo, deps(failed.Task()))
-	k.far.fail(k.begun(failed), raygo.StatusFailed)
+	k.far.fail(k.begun(failed), model.StatusFailed)
 	k.run(3 * time.Second)
 
 	for _, want := range []struct {
 		at       *site
-		call     raygo.ObjectID
-		state    raygo.TaskState
+		call     model.ObjectID
+		state    model.TaskState
 		hasBegun bool
 	}{
-		{k.owner, done, raygo.Finished, true},
-		{k.owner, failed, raygo.Failed, true},
-		{k.owner, unsent, raygo.Failed, false},
-		{k.near, unsent, raygo.Failed, false},
+		{k.owner, done, model.Finished, true},
+		{k.owner, failed, model.Failed, true},
+		{k.owner, unsent, model.Failed, false},
+		{k.near, unsent, model.Failed, false},
 	} {
 		e := records[want.at][want.call]
 		if e.State != want.state || e.Actor != k.callee || e.Started.IsZero() == want.hasBegun {
@@ -287,7 +287,7 @@ func TestACallBehindOneThatFailsUnsentLeaves(t *testing.T) {
 	k.call(k.echo, deps(argument.Task()))
 	behind := k.call(k.echo)
 	k.run(10 * time.Millisecond)
-	k.near.fail(k.near.execs[argument.Task()], raygo.StatusFailed)
+	k.near.fail(k.near.execs[argument.Task()], model.StatusFailed)
 	k.wantValue(behind)
 }
 

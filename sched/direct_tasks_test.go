@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func (p *speaker) submitAll(cl msg.ClassID, n int) (ids []raygo.ObjectID) {
+func (p *speaker) submitAll(cl msg.ClassID, n int) (ids []model.ObjectID) {
 	for range n {
 		ids = append(ids, p.submit(cl))
 	}
@@ -47,7 +47,7 @@ func TestATasksChildWaitsForTheCPUThatItLends(t *testing.T) {
 	k.run(10 * time.Millisecond)
 	child := k.near.speakerOf(parent).submit(k.near.define("child", echoing, opts()))
 	k.run(time.Millisecond)
-	k.near.await(k.near.execs[parent], []raygo.ObjectID{child}, func() {})
+	k.near.await(k.near.execs[parent], []model.ObjectID{child}, func() {})
 	k.wantDetours(msg.DetourOverflow, 0)
 	if k.where[child.Task()] != k.near {
 		t.Error("the child has not run at its parent's peer")
@@ -56,11 +56,11 @@ func TestATasksChildWaitsForTheCPUThatItLends(t *testing.T) {
 
 func TestNestedTasksThatOnlyTheOwnerCanPlace(t *testing.T) {
 	k := newTalk(t)
-	k.caller.submit(k.near.define("too large", echoing, opts(func(o *raygo.Options) { o.CPU = q(2) })))
-	k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *raygo.Options) { o.CPU = 0 })))
+	k.caller.submit(k.near.define("too large", echoing, opts(func(o *model.Options) { o.CPU = q(2) })))
+	k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *model.Options) { o.CPU = 0 })))
 	k.wantDetours(msg.DetourOptions, 2)
 
-	actor := actorOpts(0, raygo.ActorOptions{})
+	actor := actorOpts(0, model.ActorOptions{})
 	before := k.paths().Detours[msg.DetourCreation]
 	k.caller.submit(k.near.define("actor", idleActor, actor))
 	k.wantDetours(msg.DetourCreation, before+1)
@@ -70,7 +70,7 @@ func TestNestedTasksStayWhileTheOwnerIsOutOfReach(t *testing.T) {
 	k := newTalk(t)
 	k.unlink(k.near, k.owner, time.Hour)
 	ids := k.caller.submitAll(k.near.define("long", &kind{run: time.Second}, opts()), 3)
-	ids = append(ids, k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *raygo.Options) { o.CPU = 0 }))))
+	ids = append(ids, k.caller.submit(k.near.define("no CPU", echoing, opts(func(o *model.Options) { o.CPU = 0 }))))
 	k.run(4 * time.Second)
 	k.wantValue(ids...)
 }
@@ -81,11 +81,11 @@ func TestNestedTasksThatKeepFailingAreLeftToTheOwner(t *testing.T) {
 	isSick := true
 	cl := k.near.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		if isSick && e.Attempt == 0 {
-			s.fail(e, raygo.StatusRetry)
+			s.fail(e, model.StatusRetry)
 		} else {
 			s.finish(e, inline(""))
 		}
-	}}, opts(func(o *raygo.Options) { o.MaxRetries = 1 }))
+	}}, opts(func(o *model.Options) { o.MaxRetries = 1 }))
 	for range 3 {
 		id := k.caller.submit(cl)
 		k.run(2 * time.Second)
@@ -111,7 +111,7 @@ func TestNothingIsPrivateWhereThatIsSwitchedOffOrOfNoUse(t *testing.T) {
 
 func TestANestedTaskThatItsPeerCannotRunGoesToTheOwnerAtOnce(t *testing.T) {
 	k := newTalk(t)
-	k.caller.submit(k.near.define("GPU", echoing, opts(func(o *raygo.Options) { o.GPU = q(1) })))
+	k.caller.submit(k.near.define("GPU", echoing, opts(func(o *model.Options) { o.GPU = q(1) })))
 	k.wantDetours(msg.DetourOptions, 1)
 }
 
@@ -121,12 +121,12 @@ func TestTheDeepestPrivateTaskStartsFirst(t *testing.T) {
 	parent := k.caller.submit(k.near.define("parent", hanging, opts())).Task()
 	k.run(10 * time.Millisecond)
 	wantOrder := k.watchOrder()
-	withoutParent := func(e *msg.Submit) { e.Parent = raygo.TaskID{} }
+	withoutParent := func(e *msg.Submit) { e.Parent = model.TaskID{} }
 	orphan := k.caller.submit(k.near.define("orphan", echoing, opts()), withoutParent)
 	sibling := k.caller.submit(k.near.define("sibling", echoing, opts()))
 	child := k.near.speakerOf(parent).submit(k.near.define("child", echoing, opts()))
 	e := k.near.execs[parent]
-	k.near.await(e, []raygo.ObjectID{child}, func() { k.near.finish(e, inline("")) })
+	k.near.await(e, []model.ObjectID{child}, func() { k.near.finish(e, inline("")) })
 	wantOrder(child, sibling, orphan)
 }
 
@@ -202,7 +202,7 @@ func TestALateWordAboutAPrivateTaskThatWasGivenBackIsIgnored(t *testing.T) {
 	id := k.caller.submit(k.near.define("task", hanging, opts())).Task()
 	k.run(10 * time.Millisecond)
 	first := k.near.execs[id]
-	givenBack := &msg.Result{Worker: first.Worker, Task: id, Award: first.Award, Status: raygo.StatusNotStarted}
+	givenBack := &msg.Result{Worker: first.Worker, Task: id, Award: first.Award, Status: model.StatusNotStarted}
 	k.near.over(givenBack)
 	k.run(10 * time.Millisecond)
 	before := k.near.given

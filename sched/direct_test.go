@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,20 +18,20 @@ func TestPrivateCallsSayWhyTheyWait(t *testing.T) {
 	queued := k.caller.submit(task)
 	dependent := k.call(k.echo, deps(running.Task()))
 	behind := k.call(k.echo)
-	listed := map[raygo.TaskID]TaskView{}
+	listed := map[model.TaskID]TaskView{}
 	k.near.c.Tasks(func(v *TaskView) bool {
 		listed[v.ID] = *v
 		return true
 	})
 	for _, want := range []struct {
-		call   raygo.ObjectID
-		state  raygo.TaskState
-		actor  raygo.TaskID
+		call   model.ObjectID
+		state  model.TaskState
+		actor  model.TaskID
 		reason string
 	}{
-		{queued, raygo.PendingNodeAssignment, raygo.TaskID{}, "CPU"},
-		{dependent, raygo.PendingArgsAvail, k.callee, "1 argument"},
-		{behind, raygo.PendingNodeAssignment, k.callee, "behind earlier calls"},
+		{queued, model.PendingNodeAssignment, model.TaskID{}, "CPU"},
+		{dependent, model.PendingArgsAvail, k.callee, "1 argument"},
+		{behind, model.PendingNodeAssignment, k.callee, "behind earlier calls"},
 	} {
 		v, _ := k.near.c.Task(want.call.Task())
 		if _, ok := listed[v.ID]; !ok || v.State != want.state || v.Actor != want.actor ||
@@ -92,8 +92,8 @@ func TestMediumResultsThatArePassedOnGoThroughTheOwner(t *testing.T) {
 
 func TestSomeOptionsOfATaskNeedTheOwner(t *testing.T) {
 	k := newTalk(t)
-	limited := opts(func(o *raygo.Options) { o.MaxConcurrent = 1 })
-	impatient := opts(func(o *raygo.Options) { o.PendingTimeout = time.Minute })
+	limited := opts(func(o *model.Options) { o.MaxConcurrent = 1 })
+	impatient := opts(func(o *model.Options) { o.PendingTimeout = time.Minute })
 	k.wantValue(k.caller.submit(k.near.define("limited", echoing, limited)))
 	k.wantValue(k.caller.submit(k.near.define("impatient", echoing, impatient)))
 	k.wantDetours(msg.DetourOptions, 2)
@@ -101,7 +101,7 @@ func TestSomeOptionsOfATaskNeedTheOwner(t *testing.T) {
 
 func TestCallsOfAnActorWithCheckpointsNeedTheOwner(t *testing.T) {
 	k := newTalk(t)
-	saving := k.actorAt(k.far, restarting, func(o *raygo.Options) { o.Actor.Checkpoint = true })
+	saving := k.actorAt(k.far, restarting, func(o *model.Options) { o.Actor.Checkpoint = true })
 	for range 3 {
 		k.caller.submit(k.hang, on(saving))
 		k.run(10 * time.Millisecond)
@@ -123,7 +123,7 @@ func TestADirectCallTimesOut(t *testing.T) {
 	k.call(k.hang)
 	id := k.call(k.near.define("timed", hanging, o), deps(k.call(k.hang).Task()))
 	k.run(2 * time.Second)
-	k.wantFailure(id, raygo.CodeTaskTimeout)
+	k.wantFailure(id, model.CodeTaskTimeout)
 }
 
 func TestAnEndedContextCancelsItsPrivateCalls(t *testing.T) {
@@ -132,9 +132,9 @@ func TestAnEndedContextCancelsItsPrivateCalls(t *testing.T) {
 	k.begun(cancelled)
 	k.caller.step(&msg.Cancel{
 		Proc: k.caller.proc, Calls: []msg.Span{{From: cancelled.Task().Seq(), To: spared.Task().Seq()}},
-		Why: raygo.Fail(raygo.CodeCancelled, "its context has ended"),
+		Why: model.Fail(model.CodeCancelled, "its context has ended"),
 	})
-	k.wantFailure(cancelled, raygo.CodeCancelled)
+	k.wantFailure(cancelled, model.CodeCancelled)
 	k.wantValue(spared)
 }
 
@@ -143,7 +143,7 @@ func TestAPrivateTaskIsCancelledIfItWaits(t *testing.T) {
 	task := k.near.define("task", hanging, opts())
 	id := k.caller.submit(task, deps(k.call(k.hang).Task()))
 	k.caller.step(&msg.Cancel{Request: 1, Proc: k.caller.proc, Task: k.caller.nextID(), IfWaiting: new(id.Task())})
-	k.wantFailure(id, raygo.CodeCancelled)
+	k.wantFailure(id, model.CodeCancelled)
 }
 
 // Such a cancel cannot say that the call is done, because the owner has never heard of it.
@@ -153,7 +153,7 @@ func TestACancelGivesUpOnASilentPeer(t *testing.T) {
 	k.near.mute = true
 	k.owner.step(&msg.Cancel{Request: 1, Proc: k.owner.driver, Task: id.Task()})
 	k.run(3 * time.Second)
-	if got := k.owner.outcome[1]; got != raygo.CancelUnreachable {
+	if got := k.owner.outcome[1]; got != model.CancelUnreachable {
 		t.Errorf("the outcome is %v", got)
 	}
 }
@@ -162,8 +162,8 @@ func TestAPartOfAFailedPrivateResultHasItsFailure(t *testing.T) {
 	k := newTalk(t)
 	id := k.call(k.near.define("parts", hanging, twoParts()))
 	e := k.begun(id)
-	k.far.fail(e, raygo.StatusFailed)
-	k.wantFailure(id, raygo.CodeApp)
+	k.far.fail(e, model.StatusFailed)
+	k.wantFailure(id, model.CodeApp)
 	part := id.Task().Object(2)
 	k.owner.take(part)
 	k.run(100 * time.Millisecond)
@@ -173,7 +173,7 @@ func TestAPartOfAFailedPrivateResultHasItsFailure(t *testing.T) {
 }
 
 // stream calls a generator that yields three small items, and then returns or waits for its reader.
-func (k *talk) stream(returns bool) raygo.TaskID {
+func (k *talk) stream(returns bool) model.TaskID {
 	o := methodOpts(0)
 	o.Generator = true
 	return k.call(k.near.define("stream", &kind{do: func(s *site, e *msg.Execute) {
@@ -191,7 +191,7 @@ func TestAPrivateStreamThatHasEndedIsPassedOn(t *testing.T) {
 	k := newTalk(t)
 	id := k.stream(true)
 	k.run(100 * time.Millisecond)
-	k.call(k.hang, func(e *msg.Submit) { e.Streams = []raygo.TaskID{id} })
+	k.call(k.hang, func(e *msg.Submit) { e.Streams = []model.TaskID{id} })
 	k.run(100 * time.Millisecond)
 	k.owner.step(&msg.StreamOpen{Proc: k.owner.driver, Task: id})
 	k.run(100 * time.Millisecond)
@@ -231,7 +231,7 @@ func (k *talk) wantFreeCallee() {
 	k.t.Helper()
 	id := k.driver.callOf(k.callee, echoing)
 	k.run(time.Second)
-	k.owner.all([]raygo.ObjectID{id})
+	k.owner.all([]model.ObjectID{id})
 	if n := k.far.c.Counts(); n.Inlets+n.Reporting > 0 {
 		k.t.Errorf("the actor's peer is left with %+v", n)
 	}
@@ -252,7 +252,7 @@ func TestTheLastResultOfAnActorOutlivesIt(t *testing.T) {
 		next := k.call(k.echo)
 		k.run(outage * 11 / 10)
 		k.wantValue(id)
-		k.wantFailure(next, raygo.CodeActorDied)
+		k.wantFailure(next, model.CodeActorDied)
 	}
 }
 
@@ -273,7 +273,7 @@ func TestDirectCallsThatHaveNotBegunGoToTheNextIncarnation(t *testing.T) {
 	k.endCallee()
 	next := k.call(k.echo)
 	k.run(3 * time.Second)
-	k.wantFailure(interrupted, raygo.CodeActorUnavailable)
+	k.wantFailure(interrupted, model.CodeActorUnavailable)
 	k.wantValue(next)
 }
 
@@ -286,7 +286,7 @@ func TestADirectCallOfAPastIncarnationIsNotRepeated(t *testing.T) {
 	k.unlink(k.near, k.far, 10*time.Second)
 	k.endCallee()
 	k.run(11 * time.Second)
-	k.wantFailure(id, raygo.CodeActorUnavailable)
+	k.wantFailure(id, model.CodeActorUnavailable)
 	if n := k.runs[id.Task()]; n != 1 {
 		t.Errorf("the call has run %d times", n)
 	}
@@ -309,7 +309,7 @@ func TestDirectCallsEndWithTheLeaseOfTheActorsPeer(t *testing.T) {
 func TestALentHandleOutlivesItsLender(t *testing.T) {
 	k := newTalk(t)
 	lent := k.actorAt(k.near)
-	handle := []raygo.ObjectID{handleOf(lent)}
+	handle := []model.ObjectID{handleOf(lent)}
 	k.caller.step(&msg.Borrow{Proc: k.caller.proc, Objects: handle})
 	k.run(10 * time.Millisecond)
 	k.owner.step(&msg.Release{Proc: k.owner.driver, Objects: handle})

@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // wantAtOwner checks whether the owner has an object, sooner than its age would have it published.
-func (k *talk) wantAtOwner(id raygo.ObjectID, want bool) {
+func (k *talk) wantAtOwner(id model.ObjectID, want bool) {
 	k.t.Helper()
 	k.run(100 * time.Millisecond)
 	if _, has := k.owner.c.Object(id); has != want {
@@ -18,23 +18,23 @@ func (k *talk) wantAtOwner(id raygo.ObjectID, want bool) {
 }
 
 func TestAPrivateValueIsPublishedWhenAnotherNeedsIt(t *testing.T) {
-	for name, need := range map[string]func(*talk, *speaker, []raygo.ObjectID){
-		"a process beside it": func(k *talk, neighbour *speaker, ids []raygo.ObjectID) {
+	for name, need := range map[string]func(*talk, *speaker, []model.ObjectID){
+		"a process beside it": func(k *talk, neighbour *speaker, ids []model.ObjectID) {
 			k.near.step(&msg.Borrow{Proc: neighbour.proc, Objects: ids})
 			k.caller.release(ids...)
 		},
-		"the job": func(k *talk, _ *speaker, ids []raygo.ObjectID) {
+		"the job": func(k *talk, _ *speaker, ids []model.ObjectID) {
 			k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: ids, ForJob: true})
 			k.caller.release(ids...)
 		},
-		"the store": func(k *talk, _ *speaker, ids []raygo.ObjectID) { k.near.step(&msg.Evicted{Object: ids[0]}) },
+		"the store": func(k *talk, _ *speaker, ids []model.ObjectID) { k.near.step(&msg.Evicted{Object: ids[0]}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newTalkOf(t, (*site).startDetached)
 			neighbour := k.speakerAt(k.near)
 			id := k.caller.put(msg.Value{Kind: msg.Stored, Size: 50 << 10})
 			k.wantAtOwner(id, false)
-			need(k, neighbour, []raygo.ObjectID{id})
+			need(k, neighbour, []model.ObjectID{id})
 			k.wantAtOwner(id, true)
 			if !k.near.store[id] {
 				t.Error("its bytes are deleted")
@@ -54,7 +54,7 @@ func TestAGetOfPrivateAndPublishedValuesNeedsTheOwnerOnlyForTheLatter(t *testing
 	k := newTalk(t)
 	private, public := k.caller.put(inline("x")), k.driver.put(inline("y"))
 	k.unlink(k.near, k.owner, time.Second)
-	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{private, public}})
+	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []model.ObjectID{private, public}})
 	k.wantValue(private)
 	k.run(time.Second)
 	k.wantValue(public)
@@ -69,7 +69,7 @@ func TestAStreamThatItsCallerReadsStaysPrivate(t *testing.T) {
 	if n := k.far.credits[id]; n != 2 {
 		t.Errorf("the generator has a credit of %d", n)
 	}
-	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []raygo.ObjectID{id.Object(3)}})
+	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: []model.ObjectID{id.Object(3)}})
 	e := k.begun(id.Object(0))
 	item := msg.Outcome{Index: 3, Value: inline("")}
 	k.far.step(&msg.Yield{Worker: e.Worker, Task: id, Award: e.Award, Outcome: item})
@@ -143,7 +143,7 @@ func TestAPublishedCallLeavesNoRecordAtItsPeer(t *testing.T) {
 func TestAnItemThatIsAwaitedEarlyKeepsItsStreamPrivate(t *testing.T) {
 	k := newTalk(t)
 	k.owner.mute = true
-	item := []raygo.ObjectID{k.stream(false).Object(2)}
+	item := []model.ObjectID{k.stream(false).Object(2)}
 	k.near.step(&msg.Borrow{Proc: k.caller.proc, Objects: item})
 	k.near.step(&msg.Want{Proc: k.caller.proc, Objects: item})
 	k.wantValue(item...)
@@ -174,14 +174,14 @@ func TestAPeerListsTheObjectsThatItOwnsAndItsPrivateOnes(t *testing.T) {
 	k := newTalkOf(t, (*site).startDetached)
 	private := k.speakerAt(k.owner).put(inline("x"))
 	public := k.driver.put(inline("y"))
-	listed := map[raygo.ObjectID]int{}
+	listed := map[model.ObjectID]int{}
 	for v := range k.owner.c.Objects {
 		listed[v.ID]++
 	}
 	if listed[private] != 1 || listed[public] != 1 {
 		t.Errorf("it lists %v", listed)
 	}
-	if _, isShown := k.owner.c.Object(raygo.NewTaskID(raygo.JobID{99}, 1, 1).Object(0)); isShown {
+	if _, isShown := k.owner.c.Object(model.NewTaskID(model.JobID{99}, 1, 1).Object(0)); isShown {
 		t.Error("it shows an object of an unknown job")
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -39,7 +39,7 @@ func TestADeposedOwnerRepeatsCallsWhoseClassesWereReleased(t *testing.T) {
 	const calls = 2 * sweepAfter
 	for range calls {
 		cl := owner.define(owner.newName(), echoing, opts())
-		owner.step(&msg.Release{Proc: owner.driver, Objects: []raygo.ObjectID{owner.submit(cl)}})
+		owner.step(&msg.Release{Proc: owner.driver, Objects: []model.ObjectID{owner.submit(cl)}})
 		owner.step(&msg.ClassesReleased{Classes: []msg.ClassID{cl}})
 		tw.run(5 * time.Millisecond)
 	}
@@ -122,7 +122,7 @@ func TestTheActorsOfAProgramThatHasEndedGetAnotherOwnerEarly(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	owner := tw.sites[0].start()
 	owner.step(&msg.StartLog{Job: owner.job})
-	owner.submit(owner.define("service", idleActor, actorOpts(-1, raygo.ActorOptions{KeepAlive: true})))
+	owner.submit(owner.define("service", idleActor, actorOpts(-1, model.ActorOptions{KeepAlive: true})))
 	tw.run(time.Second)
 	if owner.isReplaceable() {
 		t.Error("the owner is replaceable while the program runs there")
@@ -145,7 +145,7 @@ func TestAnOwnerIsReplacedEarlyOnlyOnceItsLogSaysThatItMayBe(t *testing.T) {
 		tw.run(moment * tw.lag / 2)
 		tw.isolate(owner, 20*time.Second)
 		tw.run(time.Minute)
-		owner.all([]raygo.ObjectID{id})
+		owner.all([]model.ObjectID{id})
 	}
 }
 
@@ -154,7 +154,7 @@ func TestASuccessorThatIsDeposedAtOnceLosesNothing(t *testing.T) {
 	for moment := range time.Duration(8) {
 		k := newTalkOf(t, (*site).startDetached)
 		k.isolate(k.owner, 10*time.Second)
-		calls := map[*site]raygo.ObjectID{
+		calls := map[*site]model.ObjectID{
 			k.near: k.call(k.echo, oversized),
 			k.far:  k.far.speakerOf(k.callee).callOf(k.caller.actor, echoing, oversized),
 		}
@@ -165,7 +165,7 @@ func TestASuccessorThatIsDeposedAtOnceLosesNothing(t *testing.T) {
 		k.isolate(k.newestOwner(k.owner.job), 20*time.Second)
 		k.run(time.Minute)
 		for s, id := range calls {
-			s.all([]raygo.ObjectID{id})
+			s.all([]model.ObjectID{id})
 		}
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // newestOwner is the site that owns a job in the highest term. A deposed one may not know it yet.
-func (tw *cluster) newestOwner(job raygo.JobID) (newest *site) {
+func (tw *cluster) newestOwner(job model.JobID) (newest *site) {
 	for _, s := range tw.sites {
 		if !s.dead && s.owns(job) && (newest == nil || s.c.jobs[job].log.Term() > newest.c.jobs[job].log.Term()) {
 			newest = s
@@ -21,7 +21,7 @@ func (tw *cluster) newestOwner(job raygo.JobID) (newest *site) {
 	return newest
 }
 
-func (tw *cluster) termOf(job raygo.JobID) uint32 { return tw.newestOwner(job).c.jobs[job].log.Term() }
+func (tw *cluster) termOf(job model.JobID) uint32 { return tw.newestOwner(job).c.jobs[job].log.Term() }
 
 func TestCallsGoOnWithinSecondsOfTheOwnersPowerCut(t *testing.T) {
 	c := newCounters(t, (*site).startDetached)
@@ -57,8 +57,8 @@ func TestTasksWithoutRetriesRunOnceThroughAnElection(t *testing.T) {
 			owner := tw.sites[0].startDetached()
 			tw.run(time.Second)
 			run := []time.Duration{50 * time.Microsecond, 2 * time.Millisecond, time.Second}[rng.IntN(3)]
-			cl := owner.define("f", &kind{run: run}, opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
-			var ids []raygo.ObjectID
+			cl := owner.define("f", &kind{run: run}, opts(func(o *model.Options) { o.MaxRetries = 0 }))
+			var ids []model.ObjectID
 			for range 200 {
 				ids = append(ids, owner.submit(cl))
 			}
@@ -87,11 +87,11 @@ func TestAJobThatCannotCommitLeavesTheCPUsToOthers(t *testing.T) {
 	s := tw.sites[0].startDetached()
 	tw.run(time.Second)
 	tw.isolate(s, time.Hour)
-	held := s.submit(s.define("once", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
+	held := s.submit(s.define("once", &kind{run: time.Second}, opts(func(o *model.Options) { o.MaxRetries = 0 })))
 	tw.run(time.Second)
 
 	s.nextP++
-	s.job, s.driver = raygo.JobID{0xff}, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
+	s.job, s.driver = model.JobID{0xff}, model.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
 	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	other := s.submit(s.define("other", &kind{run: time.Second}, opts()))
 	tw.run(15 * time.Second)

@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // onPeer are the options of tasks that can run on one peer only.
-func onPeer(s *site) raygo.Options {
-	return opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+func onPeer(s *site) model.Options {
+	return opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: s.id}))
 }
 
 // behaviour 58
@@ -39,10 +39,10 @@ func TestTreeOverPeers(t *testing.T) {
 				}
 				own = ids[s.id]
 			}
-			var kids []raygo.ObjectID
+			var kids []model.ObjectID
 			for range 2 {
 				s.seq++
-				id := raygo.NewTaskID(a.job, s.procs[e.Worker], s.seq)
+				id := model.NewTaskID(a.job, s.procs[e.Worker], s.seq)
 				s.step(&msg.Submit{
 					Task: id, Class: own, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte{level - 1},
 				})
@@ -54,10 +54,10 @@ func TestTreeOverPeers(t *testing.T) {
 			})
 		}
 		cl = a.define("fib", k, opts())
-		root := raygo.NewTaskID(a.job, a.driver, 1)
+		root := model.NewTaskID(a.job, a.driver, 1)
 		a.step(&msg.Submit{Task: root, Class: cl, Proc: a.driver, Args: []byte{6}})
 		tw.run(60 * time.Second)
-		a.all([]raygo.ObjectID{root.Object(0)})
+		a.all([]model.ObjectID{root.Object(0)})
 		busy := 0
 		for _, s := range tw.sites {
 			if s.ran > 0 {
@@ -86,14 +86,14 @@ func TestCancelElsewhere(t *testing.T) {
 	a.step(&msg.Cancel{Request: 1, Proc: a.driver, Task: x.Task(), Recursive: true})
 	a.step(&msg.Cancel{Request: 2, Proc: a.driver, Task: y.Task(), Recursive: true})
 	tw.run(time.Second)
-	if o, ok := a.outcome[1]; !ok || o != raygo.CancelStopped {
+	if o, ok := a.outcome[1]; !ok || o != model.CancelStopped {
 		t.Fatalf("cancel of the running one: %v %v", o, ok)
 	}
-	if o, ok := a.outcome[2]; !ok || o != raygo.CancelNeverStarted {
+	if o, ok := a.outcome[2]; !ok || o != model.CancelNeverStarted {
 		t.Fatalf("cancel of the waiting one: %v %v", o, ok)
 	}
-	for _, id := range []raygo.ObjectID{x, y} {
-		if v := a.values[id]; v.Code != raygo.CodeCancelled {
+	for _, id := range []model.ObjectID{x, y} {
+		if v := a.values[id]; v.Code != model.CodeCancelled {
 			t.Fatalf("%+v", v)
 		}
 	}
@@ -131,7 +131,7 @@ func generate(n uint32, pause time.Duration) func(s *site, e *msg.Execute) {
 	}
 }
 
-func generator(o raygo.Options) raygo.Options {
+func generator(o model.Options) model.Options {
 	o.Generator, o.BackpressureItems = true, 4
 	return o
 }
@@ -140,7 +140,7 @@ func generator(o raygo.Options) raygo.Options {
 func TestGeneratorElsewhere(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: generate(20, 5*time.Millisecond)}, generator(soft))
 	id := a.submit(cl).Task()
 	tw.run(time.Second)
@@ -152,7 +152,7 @@ func TestGeneratorElsewhere(t *testing.T) {
 	if st := a.streams[id]; st.Produced != 8 {
 		t.Fatalf("4 taken: %+v", st)
 	}
-	var refs []raygo.ObjectID
+	var refs []model.ObjectID
 	for i := range uint32(20) {
 		refs = append(refs, id.Object(i))
 	}
@@ -165,7 +165,7 @@ func TestGeneratorElsewhere(t *testing.T) {
 	tw.run(3 * time.Second)
 	a.want(refs[12], refs[15])
 	tw.run(5 * time.Second)
-	a.all([]raygo.ObjectID{refs[12], refs[15]})
+	a.all([]model.ObjectID{refs[12], refs[15]})
 	if tw.runs[id] != 2 {
 		t.Fatalf("the generator ran %d times", tw.runs[id])
 	}
@@ -175,16 +175,16 @@ func TestGeneratorElsewhere(t *testing.T) {
 func TestItemLostWhileProducing(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: generate(20, 50*time.Millisecond)}, generator(soft))
 	id := a.submit(cl).Task()
-	a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{id.Object(19), id.Object(0)}})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: []model.ObjectID{id.Object(19), id.Object(0)}})
 	tw.run(500 * time.Millisecond)
 	tw.kill(b)
 	tw.run(2 * time.Second)
 	a.want(id.Object(0))
 	tw.run(10 * time.Second)
-	a.all([]raygo.ObjectID{id.Object(0)})
+	a.all([]model.ObjectID{id.Object(0)})
 	if st := a.streams[id]; st.Produced != 20 || !st.Ended || st.Failure.Kind != msg.None {
 		t.Fatalf("%+v", st)
 	}
@@ -194,15 +194,15 @@ func TestItemLostWhileProducing(t *testing.T) {
 func TestLostForGood(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
-	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "p1", Soft: true}),
-		func(o *raygo.Options) { o.MaxRetries = 0 })
+	o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: "p1", Soft: true}),
+		func(o *model.Options) { o.MaxRetries = 0 })
 	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, o))
 	tw.run(time.Second)
 	tw.kill(tw.sites[1])
 	tw.run(2 * time.Second)
 	a.want(x)
 	tw.run(time.Second)
-	if v := a.values[x]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost {
+	if v := a.values[x]; v.Kind != msg.Failed || v.Code != model.CodeObjectLost {
 		t.Fatalf("max retries 0: %+v", v)
 	}
 }
@@ -211,7 +211,7 @@ func TestLostForGood(t *testing.T) {
 func TestFalseDeath(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("f", &kind{run: 500 * time.Millisecond}, o)
 	x := a.submit(cl)
 	tw.run(100 * time.Millisecond)
@@ -220,7 +220,7 @@ func TestFalseDeath(t *testing.T) {
 	tw.run(100 * time.Millisecond)
 	// b goes on as if nothing had happened: its result comes from a peer that is not there.
 	tw.run(2 * time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 	if tw.where[x.Task()] != a || tw.runs[x.Task()] != 2 {
 		t.Fatalf("ran %d times, last on %s", tw.runs[x.Task()], tw.where[x.Task()].id)
 	}
@@ -229,7 +229,7 @@ func TestFalseDeath(t *testing.T) {
 	b.step(a.up(a.c.cfg))
 	y := a.submit(cl)
 	tw.run(2 * time.Second)
-	a.all([]raygo.ObjectID{y})
+	a.all([]model.ObjectID{y})
 	if tw.where[y.Task()] != b {
 		t.Fatal("the peer that came back was not used")
 	}
@@ -239,7 +239,7 @@ func TestReplicas(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
 	a.seq++
-	id := raygo.NewTaskID(a.job, a.driver, a.seq).Object(0)
+	id := model.NewTaskID(a.job, a.driver, a.seq).Object(0)
 	a.store[id] = true
 	a.step(&msg.Put{Object: id, Proc: a.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
 	a.step(&msg.Replicate{Proc: a.driver, Object: id, Copies: 3})
@@ -265,7 +265,7 @@ func TestReplicas(t *testing.T) {
 	if count() != 3 {
 		t.Fatalf("%d copies after a holder died", count())
 	}
-	a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+	a.step(&msg.Release{Proc: a.driver, Objects: []model.ObjectID{id}})
 	tw.run(time.Second)
 	if count() != 0 {
 		t.Fatalf("%d copies after the release", count())
@@ -278,11 +278,11 @@ func TestFallbackSelectors(t *testing.T) {
 	a := tw.sites[0].start()
 	slow := tw.add("slow", 2, map[string]string{"tier": "slow"})
 	cl := a.define("f", &kind{run: time.Millisecond},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "tier=fast;tier=slow"})))
+		opts(strategy(model.Strategy{Kind: model.StrategyLabels, Selector: "tier=fast;tier=slow"})))
 	on := func(want *site) {
 		t.Helper()
 		before := want.ran
-		ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
+		ids := []model.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
 		tw.run(time.Second)
 		a.all(ids)
 		if want.ran != before+3 {
@@ -304,5 +304,5 @@ func TestFallbackSelectors(t *testing.T) {
 	}
 	tw.add("again", 1, map[string]string{"tier": "slow"})
 	tw.run(2 * time.Second)
-	a.all([]raygo.ObjectID{id})
+	a.all([]model.ObjectID{id})
 }

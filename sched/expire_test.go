@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,7 +13,7 @@ func TestAnExpiryOfNanoseconds(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a := tw.sites[0]
 	a.nextP++
-	a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+	a.job, a.driver = model.JobID{byte(a.tag)}, model.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
 	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: 10})
 	tw.run(time.Second)
 	tw.ownerOf(a.job)
@@ -32,7 +32,7 @@ func TestDetachedJobsExpire(t *testing.T) {
 		tw := newCluster(t, 3, 2)
 		a, b := tw.sites[0], tw.sites[1]
 		a.nextP++
-		a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+		a.job, a.driver = model.JobID{byte(a.tag)}, model.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
 		a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: kept})
 		job := a.job
 		tw.run(3 * kept)
@@ -60,17 +60,17 @@ func TestDetachedJobsExpire(t *testing.T) {
 }
 
 func TestAKeptObjectExpiresOnlyAtATimeThatTheUserHasSet(t *testing.T) {
-	for _, expire := range []time.Duration{raygo.DefaultExpiry, time.Hour} {
+	for _, expire := range []time.Duration{model.DefaultExpiry, time.Hour} {
 		tw := newCluster(t, 1, 1)
 		a := tw.sites[0]
 		a.nextP++
-		a.job, a.driver = raygo.JobID{byte(a.tag)}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+		a.job, a.driver = model.JobID{byte(a.tag)}, model.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
 		a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Expire: expire})
 		result := a.submit(a.define("f", &kind{}, opts()))
-		a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{result}, ForJob: true})
+		a.step(&msg.Borrow{Proc: a.driver, Objects: []model.ObjectID{result}, ForJob: true})
 		a.step(&msg.ProcGone{Proc: a.driver})
 		tw.run(2 * expire)
-		if j := a.c.jobs[a.job]; (j != nil && !j.ended) != (expire == raygo.DefaultExpiry) {
+		if j := a.c.jobs[a.job]; (j != nil && !j.ended) != (expire == model.DefaultExpiry) {
 			t.Errorf("with an expiry of %s, the job is there: %t", expire, j != nil && !j.ended)
 		}
 	}

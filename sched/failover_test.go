@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -31,16 +31,16 @@ func ownerDies(t *testing.T, seed uint64) {
 	leaf := &kind{run: 100 * time.Millisecond}
 	parent := a.define("parent", &kind{do: func(s *site, e *msg.Execute) {
 		id := s.child(e, "leaf", leaf)
-		s.await(e, []raygo.ObjectID{id}, func() {
-			s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
+		s.await(e, []model.ObjectID{id}, func() {
+			s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []model.ObjectID{id}})
 			s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte("parent")})
 		})
 	}}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for i := range 40 {
-		var deps []raygo.ObjectID
+		var deps []model.ObjectID
 		if len(ids) > 0 && rng.IntN(2) == 0 {
-			deps = []raygo.ObjectID{ids[rng.IntN(len(ids))]}
+			deps = []model.ObjectID{ids[rng.IntN(len(ids))]}
 		}
 		ids = append(ids, a.submit([]msg.ClassID{short, long, big, parent}[(i+int(seed))%4], deps...))
 	}
@@ -83,11 +83,11 @@ func successorDies(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()
-	retry := func(o *raygo.Options) { o.MaxRetries = -1 }
+	retry := func(o *model.Options) { o.MaxRetries = -1 }
 	short := a.define("short", &kind{run: 5 * time.Millisecond}, opts(retry))
 	long := a.define("long", &kind{run: 8 * time.Second},
-		opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+		opts(retry, strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(short), a.submit(long))
 	}
@@ -114,7 +114,7 @@ func successorDies(t *testing.T, seed uint64) {
 }
 
 // child submits a call from inside a task.
-func (s *site) child(e *msg.Execute, name string, k *kind) raygo.ObjectID {
+func (s *site) child(e *msg.Execute, name string, k *kind) model.ObjectID {
 	s.tw.kinds[name] = k
 	cl := msg.ClassID(0)
 	for id, have := range s.names {
@@ -129,7 +129,7 @@ func (s *site) child(e *msg.Execute, name string, k *kind) raygo.ObjectID {
 		s.step(&msg.ClassDefined{Class: cl, Job: e.Task.Job(), Function: name, Options: opts(), Def: []byte(name)})
 	}
 	s.seq++
-	task := raygo.NewTaskID(e.Task.Job(), s.procs[e.Worker], s.seq)
+	task := model.NewTaskID(e.Task.Job(), s.procs[e.Worker], s.seq)
 	s.step(&msg.Submit{Task: task, Class: cl, Proc: s.procs[e.Worker], Parent: e.Task, Args: []byte(name)})
 	return task.Object(0)
 }
@@ -139,8 +139,8 @@ func (s *site) child(e *msg.Execute, name string, k *kind) raygo.ObjectID {
 func TestOwnerThatWasNotDead(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
-	cl := a.define("f", &kind{run: 3 * time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+	cl := a.define("f", &kind{run: 3 * time.Second}, opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 8 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -189,8 +189,8 @@ func TestWhatRunsGoesOn(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 10 * time.Second, big: 1 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+		opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 8 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -218,8 +218,8 @@ func TestWhatRunsGoesOn(t *testing.T) {
 func TestBytesOfADeadOwner(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
-	put := func(n uint32) raygo.ObjectID {
-		id := raygo.NewTaskID(a.job, a.driver, 1000+n).Object(0)
+	put := func(n uint32) model.ObjectID {
+		id := model.NewTaskID(a.job, a.driver, 1000+n).Object(0)
 		a.store[id] = true
 		a.step(&msg.Put{Object: id, Proc: a.driver, Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}})
 		return id
@@ -227,16 +227,16 @@ func TestBytesOfADeadOwner(t *testing.T) {
 	alone, twice := put(1), put(2)
 	a.step(&msg.Replicate{Proc: a.driver, Object: twice, Copies: 2})
 	made := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: a.id, Soft: true}))))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: a.id, Soft: true}))))
 	tw.run(time.Second)
 	tw.crash(a)
 	tw.run(3 * time.Second)
 	b := tw.sites[3]
 	b.attach(a.job)
-	b.take(alone, twice, made, raygo.NewTaskID(a.job, a.driver, 5000).Object(0))
+	b.take(alone, twice, made, model.NewTaskID(a.job, a.driver, 5000).Object(0))
 	tw.run(3 * time.Second)
-	b.all([]raygo.ObjectID{alone, twice, made})
-	if v := b.values[raygo.NewTaskID(a.job, a.driver, 5000).Object(0)]; v.Kind != msg.Failed {
+	b.all([]model.ObjectID{alone, twice, made})
+	if v := b.values[model.NewTaskID(a.job, a.driver, 5000).Object(0)]; v.Kind != msg.Failed {
 		t.Fatalf("of an object that never was: %+v", v)
 	}
 }
@@ -247,11 +247,11 @@ func TestStreamOfADeadOwner(t *testing.T) {
 		tw := newCluster(t, 4, 2)
 		a := tw.sites[0].startDetached()
 		at := tw.sites[where]
-		soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.id, Soft: true}))
+		soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: at.id, Soft: true}))
 		id := a.submit(a.define("gen", &kind{do: generate(30, 100*time.Millisecond)}, generator(soft))).Task()
 		b := tw.sites[3]
 		b.attach(a.job)
-		b.take(id.Object(raygo.StreamIndex))
+		b.take(id.Object(model.StreamIndex))
 		b.step(&msg.StreamOpen{Proc: b.driver, Task: id})
 		taken := uint32(0)
 		for range 100 {
@@ -276,10 +276,10 @@ func TestHandOver(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].startDetached()
 	cl := a.define("f", &kind{run: 2 * time.Second}, opts())
-	big := a.define("big", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(raygo.Strategy{
-		Kind: raygo.StrategyAffinity, Peer: a.id,
-	}), func(o *raygo.Options) { o.MaxRetries = 0 }))
-	var ids []raygo.ObjectID
+	big := a.define("big", &kind{run: time.Millisecond, big: 1 << 20}, opts(strategy(model.Strategy{
+		Kind: model.StrategyAffinity, Peer: a.id,
+	}), func(o *model.Options) { o.MaxRetries = 0 }))
+	var ids []model.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -343,25 +343,25 @@ func ownersAmongFaults(t *testing.T, seed uint64) {
 	d.attach(job)
 	var kinds []msg.ClassID
 	leaf := &kind{run: 80 * time.Millisecond}
-	retry := func(o *raygo.Options) { o.MaxRetries = -1 }
+	retry := func(o *model.Options) { o.MaxRetries = -1 }
 	kinds = append(kinds,
 		d.define("short", &kind{run: 5 * time.Millisecond}, opts(retry)),
 		d.define("long", &kind{run: 400 * time.Millisecond},
-			opts(retry, strategy(raygo.Strategy{Kind: raygo.StrategySpread}))),
+			opts(retry, strategy(model.Strategy{Kind: model.StrategySpread}))),
 		d.define("big", &kind{run: 30 * time.Millisecond, big: 1 << 20}, opts(retry)),
 		d.define("parent", &kind{do: func(s *site, e *msg.Execute) {
 			id := s.child(e, "leaf", leaf)
-			s.await(e, []raygo.ObjectID{id}, func() {
-				s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []raygo.ObjectID{id}})
+			s.await(e, []model.ObjectID{id}, func() {
+				s.step(&msg.Release{Proc: s.procs[e.Worker], Objects: []model.ObjectID{id}})
 				s.finish(e, msg.Value{Kind: msg.Inline, Bytes: []byte("parent")})
 			})
 		}}, opts(retry)))
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for i := range 60 {
 		tw.after(time.Duration(i)*50*time.Millisecond, func() {
-			var deps []raygo.ObjectID
+			var deps []model.ObjectID
 			if len(ids) > 0 && rng.IntN(2) == 0 {
-				deps = []raygo.ObjectID{ids[rng.IntN(len(ids))]}
+				deps = []model.ObjectID{ids[rng.IntN(len(ids))]}
 			}
 			ids = append(ids, d.submit(kinds[rng.IntN(len(kinds))], deps...))
 		})

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // ask looks for an object at its holders, and says who denies to have it.
-func (s *site) ask(id raygo.ObjectID, holders []string) (found bool, denied []string) {
+func (s *site) ask(id model.ObjectID, holders []string) (found bool, denied []string) {
 	for _, h := range holders {
 		switch o := s.tw.site(h); {
 		case o != nil && o.silent[id] > 0:
@@ -60,9 +60,9 @@ func (s *site) fetch(e *msg.Fetch) {
 }
 
 // made has a peer make an object that only it has.
-func (s *site) made(at *site, change ...func(*raygo.Options)) raygo.ObjectID {
+func (s *site) made(at *site, change ...func(*model.Options)) model.ObjectID {
 	s.tw.t.Helper()
-	soft := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.id, Soft: true})
+	soft := strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: at.id, Soft: true})
 	id := s.submit(s.define("make", &kind{run: time.Millisecond, big: 1 << 20}, opts(append(change, soft)...)))
 	s.tw.run(100 * time.Millisecond)
 	if !at.store[id] {
@@ -71,7 +71,7 @@ func (s *site) made(at *site, change ...func(*raygo.Options)) raygo.ObjectID {
 	return id
 }
 
-func once(o *raygo.Options) { o.MaxRetries = 0 }
+func once(o *model.Options) { o.MaxRetries = 0 }
 
 // A holder that does not answer may have an object still: it is asked again, by a getter
 // and for a task. Only when that goes on is the object made again.
@@ -83,8 +83,8 @@ func TestHoldersThatAreOutOfReach(t *testing.T) {
 			tw := newCluster(t, 3, 2)
 			a, b, c := tw.sites[0].start(), tw.sites[1], tw.sites[2]
 			x := a.made(b)
-			b.silent = map[raygo.ObjectID]int{x: tt.silent}
-			ids := []raygo.ObjectID{x}
+			b.silent = map[model.ObjectID]int{x: tt.silent}
+			ids := []model.ObjectID{x}
 			if get {
 				delete(a.values, x)
 				a.want(x)
@@ -109,10 +109,10 @@ func TestWhatOneHolderDenies(t *testing.T) {
 	tw.run(100 * time.Millisecond)
 	delete(b.store, x) // they say so when they are asked
 	delete(c.store, x)
-	c.silent = map[raygo.ObjectID]int{y: 1}
+	c.silent = map[model.ObjectID]int{y: 1}
 	use := a.submit(a.define("both", &kind{run: time.Millisecond}, onPeer(tw.sites[3])), x, y)
 	tw.run(10 * time.Second)
-	a.all([]raygo.ObjectID{copied, use})
+	a.all([]model.ObjectID{copied, use})
 	if b.ran != 2 || c.ran != 2 {
 		t.Errorf("made %d and %d times, want 2, and 1 beside the task that took a copy", b.ran, c.ran)
 	}
@@ -132,7 +132,7 @@ func TestACopyThatWentUnheard(t *testing.T) {
 	delete(a.store, x)
 	second := a.submit(use, x)
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{first, second})
+	a.all([]model.ObjectID{first, second})
 }
 
 // A getter that could not bring an object, while it was made here, is told where it is.
@@ -143,7 +143,7 @@ func TestWhatCameWhileItWasLookedFor(t *testing.T) {
 	delete(a.values, x)
 	a.step(&msg.FetchLost{Proc: a.driver, Object: x})
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 }
 
 // When who made an object is gone, somebody that has a copy is asked to keep it.
@@ -153,11 +153,11 @@ func TestTheLastCopyIsKept(t *testing.T) {
 	x := a.made(b, once)
 	var asked []*site
 	for _, s := range []*site{a, c} {
-		s.copying = func(raygo.ObjectID) { asked = append(asked, s); s.step(&msg.Copied{Object: x}) }
+		s.copying = func(model.ObjectID) { asked = append(asked, s); s.step(&msg.Copied{Object: x}) }
 	}
 	use := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(c)), x)
 	tw.run(100 * time.Millisecond)
-	a.all([]raygo.ObjectID{use})
+	a.all([]model.ObjectID{use})
 	tw.kill(b)
 	tw.run(time.Minute)
 	if len(asked) != 1 || asked[0] != c {
@@ -170,7 +170,7 @@ func TestACopyThatArrivesAfterItsObjectWasFreedIsDeleted(t *testing.T) {
 	owner := tw.sites[0].start()
 	input := owner.made(tw.sites[1])
 	owner.submit(owner.define("read", &kind{big: 1 << 20}, opts()), input) // Its lineage keeps the input's record.
-	owner.step(&msg.Release{Proc: owner.driver, Objects: []raygo.ObjectID{input}})
+	owner.step(&msg.Release{Proc: owner.driver, Objects: []model.ObjectID{input}})
 	tw.run(time.Second)
 	for _, s := range tw.sites {
 		s.store[input] = true

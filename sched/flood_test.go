@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
 
 // limits are what a process was told last.
-func (s *sim) limits(id raygo.ProcID) msg.Limits {
+func (s *sim) limits(id model.ProcID) msg.Limits {
 	var last msg.Limits
 	for _, l := range find[*msg.Limits](s.all) {
 		if l.Proc == id {
@@ -22,8 +22,8 @@ func (s *sim) limits(id raygo.ProcID) msg.Limits {
 
 // second adds a job, and gives what makes it the one that the sim acts for.
 func (s *sim) second() (turn func()) {
-	s.one(&msg.JobStarted{Job: raygo.JobID{2}, Driver: 2})
-	job, driver := raygo.JobID{2}, raygo.ProcID(2)
+	s.one(&msg.JobStarted{Job: model.JobID{2}, Driver: 2})
+	job, driver := model.JobID{2}, model.ProcID(2)
 	return func() { s.job, job, s.driver, driver = job, s.job, driver, s.driver }
 }
 
@@ -34,7 +34,7 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 	s.nocheck = true // many steps
 	turn := s.second()
 	cl := s.define(opts())
-	var made []raygo.TaskID
+	var made []model.TaskID
 	for !s.limits(1).Halt {
 		made = append(made, s.submit(cl))
 	}
@@ -48,7 +48,7 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 	for range 160 {
 		made = append(made, s.submit(cl))
 	}
-	s.failed(made[len(made)-1].Object(0), raygo.CodeQueueFull)
+	s.failed(made[len(made)-1].Object(0), model.CodeQueueFull)
 	turn()
 	other := s.define(opts())
 	mine := s.submit(other)
@@ -56,10 +56,10 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 		s.submit(other)
 	}
 	s.expect("another job's driver", s.limits(2), msg.Limits{})
-	s.expect("another job's call", s.state(mine), raygo.PendingNodeAssignment)
+	s.expect("another job's call", s.state(mine), model.PendingNodeAssignment)
 	turn()
 	s.ok(made[0], "v")
-	s.expect("has its turn", s.state(mine), raygo.Running)
+	s.expect("has its turn", s.state(mine), model.Running)
 	s.ok(mine, "v")
 	s.one(&msg.JobEnded{Job: s.job})
 	if err := s.c.Check(); err != nil {
@@ -72,7 +72,7 @@ func TestAFloodIsItsOwnJobsProblem(t *testing.T) {
 func TestTasksThatCallAreNotHaltedForEver(t *testing.T) {
 	s := newSim(t, 40, func(c *Config) { c.MaxTasks = 40 })
 	cl := s.define(opts())
-	var parents []raygo.TaskID
+	var parents []model.TaskID
 	for range 33 {
 		parents = append(parents, s.submit(cl))
 	}
@@ -104,7 +104,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	cl := s.define(opts())
 	args := make([]byte, 1<<20)
 	mib := func(e *msg.Submit) { e.Args = args }
-	var made []raygo.TaskID
+	var made []model.TaskID
 	for s.limits(1).Inline == 0 {
 		made = append(made, s.submit(cl, mib))
 	}
@@ -120,7 +120,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	for range 16 {
 		s.submit(cl, mib)
 	}
-	s.failed(s.submit(cl, mib).Object(0), raygo.CodeQueueFull)
+	s.failed(s.submit(cl, mib).Object(0), model.CodeQueueFull)
 	turn()
 	other := s.submit(s.define(opts()), mib)
 	turn()
@@ -133,34 +133,34 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	s.value(other.Object(0), "v")
 	s.expect("free again", s.limits(1), msg.Limits{Proc: 1})
 
-	var last raygo.ObjectID
+	var last model.ObjectID
 	for range 16 + owner.UnderWayBytes>>20 {
 		last = s.put(msg.Value{Kind: msg.Inline, Bytes: args})
 	}
 	s.want(last)
-	s.failed(last, raygo.CodeStoreFull)
+	s.failed(last, model.CodeStoreFull)
 }
 
 // law 9: the items of a fixed stream count while they wait for its end.
 func TestHeldItemsAreBoundedInBytes(t *testing.T) {
 	const items = 600
 	s := newSim(t, 4, func(c *Config) { c.MaxValues = 1 << 20 })
-	task := s.submit(s.define(opts(func(o *raygo.Options) {
+	task := s.submit(s.define(opts(func(o *model.Options) {
 		o.Generator, o.FixedYields, o.NumReturns = true, true, items
 	})))
 	e, item := s.exec(task), msg.Value{Kind: msg.Inline, Bytes: make([]byte, 100<<10)}
 	for i := range uint32(items) {
 		s.one(&msg.Yield{Worker: e.Worker, Task: task, Award: e.Award, Outcome: msg.Outcome{Index: i, Value: item}})
 	}
-	s.result(task, raygo.StatusOK)
-	s.failed(task.Object(items-1), raygo.CodeStoreFull)
+	s.result(task, model.StatusOK)
+	s.failed(task.Object(items-1), model.CodeStoreFull)
 }
 
 func TestAnotherPeersOptionsAreChecked(t *testing.T) {
-	s, job := newSim(t, 1), raygo.JobID{9}
+	s, job := newSim(t, 1), model.JobID{9}
 	s.one(&msg.PeerUp{Peer: "other", Tag: 9})
 	s.one(&msg.Received{From: "other", Msg: &msg.JobOpen{Job: job}})
-	for i, o := range []raygo.Options{opts(), {CPU: q(-50)}, {NumReturns: 1 << 30}, {Memory: -1}} {
+	for i, o := range []model.Options{opts(), {CPU: q(-50)}, {NumReturns: 1 << 30}, {Memory: -1}} {
 		class := &msg.ClassOf{Class: msg.ClassID(i + 1), Job: job, Options: o}
 		effects := s.one(&msg.Received{From: "other", Msg: class})
 		s.expect("the class is taken", len(find[*msg.ClassKnown](effects)) == 1, i == 0)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -23,7 +23,7 @@ type gate struct {
 	// A value is first in unasked, and moves to asked when a report waits for it. It leaves the gate when it is safe or
 	// freed.
 	unasked unaskedValues
-	asked   map[raygo.ObjectID][]*gated
+	asked   map[model.ObjectID][]*gated
 
 	// queue has the messages that wait. They leave in this order, since the owner must hear them in it.
 	queue []*gated
@@ -79,9 +79,9 @@ func (p *proc) notePut(r *msg.Put) {
 	j.gateOf(p.id).unasked.put(r.Object)
 }
 
-func (j *jobHere) gateOf(proc raygo.ProcID) *gate {
+func (j *jobHere) gateOf(proc model.ProcID) *gate {
 	if j.gates[proc] == nil {
-		j.gates[proc] = &gate{unasked: newUnaskedValues(), asked: map[raygo.ObjectID][]*gated{}}
+		j.gates[proc] = &gate{unasked: newUnaskedValues(), asked: map[model.ObjectID][]*gated{}}
 	}
 	return j.gates[proc]
 }
@@ -94,7 +94,7 @@ func (p *proc) noteCall(r *msg.Submit) {
 		return
 	}
 	for _, id := range r.Deps {
-		if isArgument := id.Task().Seq() >= raygo.SeqLimit; isArgument {
+		if isArgument := id.Task().Seq() >= model.SeqLimit; isArgument {
 			j.gates[p.id].unasked.passedBy(id, r.Parent)
 		}
 	}
@@ -112,7 +112,7 @@ func (p *proc) noteBorrow(r *msg.Borrow) {
 }
 
 // gatedWorker returns the process that has a task, if it has a gate, and otherwise 0.
-func (j *jobHere) gatedWorker(task raygo.TaskID) raygo.ProcID {
+func (j *jobHere) gatedWorker(task model.TaskID) model.ProcID {
 	if len(j.gates) > 0 {
 		if proc, _ := j.run.Process(task); j.gates[proc] != nil {
 			return proc
@@ -122,7 +122,7 @@ func (j *jobHere) gatedWorker(task raygo.TaskID) raygo.ProcID {
 }
 
 // hasUnsafeResults reports whether the owner must be asked before a task's outcomes are reported.
-func (j *jobHere) hasUnsafeResults(task raygo.TaskID, outcomes ...msg.Outcome) bool {
+func (j *jobHere) hasUnsafeResults(task model.TaskID, outcomes ...msg.Outcome) bool {
 	if !slices.ContainsFunc(outcomes, msg.Outcome.IsStoredMedium) || j.endsHere() || j.run.IsRebuildable(task) {
 		return false
 	}
@@ -132,7 +132,7 @@ func (j *jobHere) hasUnsafeResults(task raygo.TaskID, outcomes ...msg.Outcome) b
 
 // mustHold reports whether a report with these outcomes has to pass a gate. A private one need not wait while the
 // results of other calls are copied, so that direct calls go on without the owner.
-func (j *jobHere) mustHold(task raygo.TaskID, outcomes ...msg.Outcome) bool {
+func (j *jobHere) mustHold(task model.TaskID, outcomes ...msg.Outcome) bool {
 	g := j.gates[j.gatedWorker(task)]
 	if g == nil {
 		return j.hasUnsafeResults(task, outcomes...)
@@ -147,7 +147,7 @@ func hasRefs(outcomes []msg.Outcome) bool {
 // gateBefore returns a gate that holds the end of an actor, if a report says that a call has found no actor. The owner
 // must hear of that end first, or it would fail the call and not try it again.
 func (j *jobHere) gateBefore(r *msg.TaskResult) *gate {
-	if r.Failure == nil || r.Failure.Code != raygo.CodeActorUnavailable || j.run.IsCall(r.Task) {
+	if r.Failure == nil || r.Failure.Code != model.CodeActorUnavailable || j.run.IsCall(r.Task) {
 		return nil
 	}
 	for _, proc := range slices.Sorted(maps.Keys(j.gates)) {
@@ -160,7 +160,7 @@ func (j *jobHere) gateBefore(r *msg.TaskResult) *gate {
 
 // holdReport queues a report of an attempt in its worker's gate, and asks the owner about the values that it needs.
 // It also waits until the direct calls in awaited have reached their actors.
-func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated, awaited ...raygo.TaskID) {
+func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated, awaited ...model.TaskID) {
 	proc, _ := j.run.Process(of.Task)
 	g := j.gateOf(proc)
 	var questions []*msg.Want
@@ -184,7 +184,7 @@ func (j *jobHere) holdReport(of msg.Mark, outcomes []msg.Outcome, report *gated,
 
 // holdClaimed takes what was kept of a direct call, when the owner claims that. It reports whether that has to wait for
 // copies, which the owner could not make before. It has passed the gate once, so it goes before all that has not.
-func (j *jobHere) holdClaimed(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome, report *gated) bool {
+func (j *jobHere) holdClaimed(proc model.ProcID, of msg.Mark, outcomes []msg.Outcome, report *gated) bool {
 	var questions []*msg.Want
 	if !j.endsHere() && j.c.procs[proc] != nil {
 		questions = aboutResults(proc, of, outcomes)
@@ -203,10 +203,10 @@ func (g *gate) addClaimed(m *gated) {
 }
 
 // aboutResults returns the questions whether the medium results of an attempt are safe.
-func aboutResults(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome) (questions []*msg.Want) {
+func aboutResults(proc model.ProcID, of msg.Mark, outcomes []msg.Outcome) (questions []*msg.Want) {
 	for results := range slices.Chunk(mediumResults(of.Task, outcomes), maxNamed) {
 		questions = append(questions, &msg.Want{
-			Proc: proc, Mode: msg.WantSafe, Objects: []raygo.ObjectID{results[0].Object},
+			Proc: proc, Mode: msg.WantSafe, Objects: []model.ObjectID{results[0].Object},
 			Results: results, Award: of.Award,
 		})
 	}
@@ -214,7 +214,7 @@ func aboutResults(proc raygo.ProcID, of msg.Mark, outcomes []msg.Outcome) (quest
 }
 
 // askFor has a report in a process's gate wait for the owner's answers.
-func (j *jobHere) askFor(proc raygo.ProcID, report *gated, questions []*msg.Want) {
+func (j *jobHere) askFor(proc model.ProcID, report *gated, questions []*msg.Want) {
 	g := j.gates[proc]
 	for _, q := range questions {
 		for _, id := range q.Objects {
@@ -232,9 +232,9 @@ func (j *jobHere) askFor(proc raygo.ProcID, report *gated, questions []*msg.Want
 }
 
 // receiptOf is the key in gate.asked for the receipt of a direct call. It names no object.
-func receiptOf(call raygo.TaskID) raygo.ObjectID { return call.Object(raygo.HandleIndex) }
+func receiptOf(call model.TaskID) model.ObjectID { return call.Object(model.HandleIndex) }
 
-func mediumResults(task raygo.TaskID, outcomes []msg.Outcome) (results []msg.Source) {
+func mediumResults(task model.TaskID, outcomes []msg.Outcome) (results []msg.Source) {
 	for i := range outcomes {
 		if out := &outcomes[i]; out.IsStoredMedium() {
 			id := task.Object(out.Index)
@@ -268,7 +268,7 @@ func (p *proc) holdsRelease(r *msg.Release) bool {
 }
 
 // settle ends the wait for a value that is safe or freed.
-func (j *jobHere) settle(proc raygo.ProcID, id raygo.ObjectID) {
+func (j *jobHere) settle(proc model.ProcID, id model.ObjectID) {
 	g := j.gates[proc]
 	if g == nil {
 		return
@@ -300,7 +300,7 @@ func (p *proc) settledBy(a msg.Answer) bool {
 }
 
 // openGate sends the first messages of a process's gate, as far as they wait no more.
-func (j *jobHere) openGate(proc raygo.ProcID) {
+func (j *jobHere) openGate(proc model.ProcID) {
 	g := j.gates[proc]
 	if g == nil {
 		return
@@ -324,7 +324,7 @@ func (j *jobHere) openGate(proc raygo.ProcID) {
 }
 
 // sendGated does what a message of a process has waited for.
-func (j *jobHere) sendGated(proc raygo.ProcID, m *gated) {
+func (j *jobHere) sendGated(proc model.ProcID, m *gated) {
 	switch m.kind {
 	case gatedReport:
 		j.report(m.result)

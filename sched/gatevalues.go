@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 )
 
@@ -26,44 +26,44 @@ const (
 // Invariant: a value is in uses, and in exactly one of forAll and forOne. It is in forOne[uses[id].caller] if and only
 // if its use is argumentOfOne. No set in forOne is empty.
 type unaskedValues struct {
-	uses   map[raygo.ObjectID]unaskedValue
-	forAll map[raygo.ObjectID]bool
-	forOne map[raygo.TaskID]map[raygo.ObjectID]bool
+	uses   map[model.ObjectID]unaskedValue
+	forAll map[model.ObjectID]bool
+	forOne map[model.TaskID]map[model.ObjectID]bool
 }
 
 type unaskedValue struct {
 	use valueUse
 	// caller is set for argumentOfOne.
-	caller raygo.TaskID
+	caller model.TaskID
 }
 
 func newUnaskedValues() unaskedValues {
 	return unaskedValues{
-		uses: map[raygo.ObjectID]unaskedValue{}, forAll: map[raygo.ObjectID]bool{},
-		forOne: map[raygo.TaskID]map[raygo.ObjectID]bool{},
+		uses: map[model.ObjectID]unaskedValue{}, forAll: map[model.ObjectID]bool{},
+		forOne: map[model.TaskID]map[model.ObjectID]bool{},
 	}
 }
 
 func (u *unaskedValues) len() int { return len(u.uses) }
 
 // put adds a value that the worker has stored.
-func (u *unaskedValues) put(id raygo.ObjectID) { u.set(id, unaskedValue{use: justPut}) }
+func (u *unaskedValues) put(id model.ObjectID) { u.set(id, unaskedValue{use: justPut}) }
 
 // passedBy notes that a task has made a call with a value as its argument.
-func (u *unaskedValues) passedBy(id raygo.ObjectID, caller raygo.TaskID) {
+func (u *unaskedValues) passedBy(id model.ObjectID, caller model.TaskID) {
 	if v, ok := u.uses[id]; ok && v.use == justPut {
 		u.set(id, unaskedValue{use: argumentOfOne, caller: caller})
 	}
 }
 
 // reused notes that further calls are to get a value.
-func (u *unaskedValues) reused(id raygo.ObjectID) {
+func (u *unaskedValues) reused(id model.ObjectID) {
 	if _, ok := u.uses[id]; ok {
 		u.set(id, unaskedValue{use: argumentOfMany})
 	}
 }
 
-func (u *unaskedValues) set(id raygo.ObjectID, v unaskedValue) {
+func (u *unaskedValues) set(id model.ObjectID, v unaskedValue) {
 	u.remove(id)
 	u.uses[id] = v
 	if v.use != argumentOfOne {
@@ -71,13 +71,13 @@ func (u *unaskedValues) set(id raygo.ObjectID, v unaskedValue) {
 		return
 	}
 	if u.forOne[v.caller] == nil {
-		u.forOne[v.caller] = map[raygo.ObjectID]bool{}
+		u.forOne[v.caller] = map[model.ObjectID]bool{}
 	}
 	u.forOne[v.caller][id] = true
 }
 
 // remove drops a value, if it is there.
-func (u *unaskedValues) remove(id raygo.ObjectID) {
+func (u *unaskedValues) remove(id model.ObjectID) {
 	v := u.uses[id]
 	delete(u.uses, id)
 	if v.use != argumentOfOne {
@@ -91,7 +91,7 @@ func (u *unaskedValues) remove(id raygo.ObjectID) {
 }
 
 // neededBy lists the values on which a task's report may rely. If the report has a ref inside, that may lead to any.
-func (u *unaskedValues) neededBy(task raygo.TaskID, hasRefs bool) []raygo.ObjectID {
+func (u *unaskedValues) neededBy(task model.TaskID, hasRefs bool) []model.ObjectID {
 	if hasRefs {
 		return slices.SortedFunc(maps.Keys(u.uses), job.ByObjectID)
 	}

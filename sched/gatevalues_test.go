@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestWhichReportsRelyOnAStoredValue(t *testing.T) {
-	task := func(seq uint32) raygo.TaskID { return raygo.NewTaskID(raygo.JobID{1}, 1, seq) }
+	task := func(seq uint32) model.TaskID { return model.NewTaskID(model.JobID{1}, 1, seq) }
 	caller, other, put, argument := task(1), task(2), task(3).Object(0), task(4).Object(0)
 	u := newUnaskedValues()
-	want := func(report string, got []raygo.ObjectID, want ...raygo.ObjectID) {
+	want := func(report string, got []model.ObjectID, want ...model.ObjectID) {
 		t.Helper()
 		if !slices.Equal(got, want) {
 			t.Errorf("%s waits for %v, want %v", report, got, want)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -35,7 +35,7 @@ func (p *peer) aboutBundles(message msg.Message) bool {
 	return true
 }
 
-func (h failoverHost) Holdings(id raygo.JobID) []msg.Holding { return h.c.jobs[id].run.Holdings() }
+func (h failoverHost) Holdings(id model.JobID) []msg.Holding { return h.c.jobs[id].run.Holdings() }
 
 // GroupView is a placement group as lists show it.
 type GroupView = msg.Group
@@ -51,7 +51,7 @@ func (c *Core) Groups() (all []GroupView) {
 }
 
 // Group is one of Groups.
-func (c *Core) Group(id raygo.TaskID) (v GroupView, ok bool) {
+func (c *Core) Group(id model.TaskID) (v GroupView, ok bool) {
 	o := c.ownerOf(id.Job())
 	if o == nil || o.State.Group(id) == nil {
 		return v, false
@@ -72,10 +72,10 @@ func (c *Core) GroupCounts() (states map[string]int, bundles int) {
 
 // SharedGroup is a placement group that is not removed, in a job that this peer owns or has a copy of.
 type SharedGroup struct {
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Request has the group's name and options. It is shared, and must not be changed.
-	Request *raygo.Request
+	Request *model.Request
 
 	// Meta and At are those of job.PlacementGroup: the creator's description, and each bundle's peer.
 	Meta []byte
@@ -112,7 +112,7 @@ func (c *Core) GroupsNamed(namespace, name string) []SharedGroup {
 }
 
 // GroupsWithID finds the group that has an ID, or none.
-func (c *Core) GroupsWithID(id raygo.TaskID) []SharedGroup {
+func (c *Core) GroupsWithID(id model.TaskID) []SharedGroup {
 	return c.sharedGroups(func(s *job.State) []*job.PlacementGroup { return []*job.PlacementGroup{s.Group(id)} })
 }
 
@@ -134,9 +134,9 @@ func (j *jobHere) groupDemands() (all []executor.Demand) {
 		return nil
 	}
 	for _, need := range j.own.Gangs.Needs() {
-		var where raygo.Strategy
+		var where model.Strategy
 		if need.Selector != "" {
-			where = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: need.Selector}
+			where = model.Strategy{Kind: model.StrategyLabels, Selector: need.Selector}
 		}
 		all = append(all, executor.Demand{
 			Function: fmt.Sprint("placement group ", need.Group), Shape: ShapeOf(need.Amounts), Count: need.Count,
@@ -147,13 +147,13 @@ func (j *jobHere) groupDemands() (all []executor.Demand) {
 }
 
 // ShapeOf is the amounts of a bundle, for people.
-func ShapeOf(amounts map[string]raygo.Quantity) map[string]float64 {
+func ShapeOf(amounts map[string]model.Quantity) map[string]float64 {
 	shape := map[string]float64{}
 	for name, q := range amounts {
 		shape[name] = q.Float()
 	}
-	if q, ok := amounts[raygo.Memory]; ok {
-		shape[raygo.Memory] = float64(q)
+	if q, ok := amounts[model.Memory]; ok {
+		shape[model.Memory] = float64(q)
 	}
 	return shape
 }

@@ -8,37 +8,37 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func (s *site) askAbout(r *raygo.Request, group []byte) raygo.TaskID {
+func (s *site) askAbout(r *model.Request, group []byte) model.TaskID {
 	s.nextC++
 	s.seq++
-	id := raygo.NewTaskID(s.job, s.driver, s.seq)
-	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: raygo.Options{NumReturns: 1, Request: r}})
+	id := model.NewTaskID(s.job, s.driver, s.seq)
+	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: model.Options{NumReturns: 1, Request: r}})
 	s.step(&msg.Submit{Task: id, Class: s.nextC, Proc: s.driver, Args: group})
 	return id
 }
 
-func (s *site) reserve(strategy raygo.GroupStrategy, n int, cpus float64) raygo.TaskID {
-	g := &raygo.GroupOptions{Strategy: strategy, Bundles: slices.Repeat([]raygo.Bundle{{CPU: q(cpus)}}, n)}
-	return s.askAbout(&raygo.Request{Op: raygo.OpCreateGroup, Group: g}, nil)
+func (s *site) reserve(strategy model.GroupStrategy, n int, cpus float64) model.TaskID {
+	g := &model.GroupOptions{Strategy: strategy, Bundles: slices.Repeat([]model.Bundle{{CPU: q(cpus)}}, n)}
+	return s.askAbout(&model.Request{Op: model.OpCreateGroup, Group: g}, nil)
 }
 
-func (s *site) removeGroup(id raygo.TaskID) {
-	s.askAbout(&raygo.Request{Op: raygo.OpRemoveGroup}, id[:])
+func (s *site) removeGroup(id model.TaskID) {
+	s.askAbout(&model.Request{Op: model.OpRemoveGroup}, id[:])
 }
 
-func (s *site) groupView(id raygo.TaskID) GroupView {
+func (s *site) groupView(id model.TaskID) GroupView {
 	all := s.c.Groups()
 	return all[slices.IndexFunc(all, func(v GroupView) bool { return v.ID == id })]
 }
 
-func (s *site) defineIn(name string, run time.Duration, id raygo.TaskID, bundle int) msg.ClassID {
-	o := raygo.DefaultOptions()
-	o.Group = &raygo.Membership{ID: id, Bundle: bundle}
+func (s *site) defineIn(name string, run time.Duration, id model.TaskID, bundle int) msg.ClassID {
+	o := model.DefaultOptions()
+	o.Group = &model.Membership{ID: id, Bundle: bundle}
 	return s.define(name, &kind{run: run}, o)
 }
 
@@ -54,8 +54,8 @@ func (tw *cluster) wantNothingReserved() {
 func TestAGroupIsReservedRepairedAndRemoved(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	s := tw.sites[0].start()
-	id := s.reserve(raygo.GroupStrictSpread, 4, 2)
-	ready := s.askAbout(&raygo.Request{Op: raygo.OpAwaitGroup}, id[:]).Object(0)
+	id := s.reserve(model.GroupStrictSpread, 4, 2)
+	ready := s.askAbout(&model.Request{Op: model.OpAwaitGroup}, id[:]).Object(0)
 	early := s.submit(s.defineIn("f", time.Millisecond, id, 2))
 	tw.run(time.Second)
 	tw.wantNothingReserved()
@@ -76,8 +76,8 @@ func TestAGroupIsReservedRepairedAndRemoved(t *testing.T) {
 	}
 	tw.add("p4", 2, nil)
 	at[slices.Index(at, "p1")] = "p4"
-	long := s.defineIn("long", time.Hour, id, raygo.AnyBundle)
-	var inside []raygo.ObjectID
+	long := s.defineIn("long", time.Hour, id, model.AnyBundle)
+	var inside []model.ObjectID
 	for range 10 {
 		inside = append(inside, s.submit(long))
 	}
@@ -88,7 +88,7 @@ func TestAGroupIsReservedRepairedAndRemoved(t *testing.T) {
 
 	s.removeGroup(id)
 	for _, ref := range append(inside, s.submit(long)) {
-		if v := s.values[ref]; v.Code != raygo.CodeGroupRemoved {
+		if v := s.values[ref]; v.Code != model.CodeGroupRemoved {
 			t.Fatalf("a task of a removed group is %+v", v)
 		}
 	}
@@ -102,14 +102,14 @@ func TestGroupsCompeteWithEachOtherAndWithSmallTasks(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		tw := newCluster(t, 4, 2)
 		busy := tw.sites[3].start()
-		small := busy.define("small", &kind{run: 300 * time.Millisecond}, raygo.DefaultOptions())
+		small := busy.define("small", &kind{run: 300 * time.Millisecond}, model.DefaultOptions())
 		for range 600 {
 			busy.submit(small)
 		}
-		waiting := map[*site]raygo.TaskID{}
+		waiting := map[*site]model.TaskID{}
 		for _, s := range tw.sites[:3] {
 			tw.run(time.Duration(seed%2) * 70 * time.Millisecond)
-			waiting[s] = s.start().reserve(raygo.GroupStrategy(random.IntN(2)), 3, 2)
+			waiting[s] = s.start().reserve(model.GroupStrategy(random.IntN(2)), 3, 2)
 		}
 		tw.run(time.Duration(random.IntN(400)) * time.Millisecond)
 		tw.cut(tw.sites[random.IntN(2)], tw.sites[2+random.IntN(2)], 100*time.Millisecond)
@@ -140,7 +140,7 @@ func TestGroupsCompeteWithEachOtherAndWithSmallTasks(t *testing.T) {
 }
 
 // awaitingTasks has a group wait for the tasks of 40 s that keep a peer busy.
-func awaitingTasks(t *testing.T) (*cluster, *site, raygo.TaskID) {
+func awaitingTasks(t *testing.T) (*cluster, *site, model.TaskID) {
 	tw := newCluster(t, 1, 4)
 	busy := tw.sites[0].start()
 	long := busy.define("long", &kind{run: 40 * time.Second}, onPeer(busy))
@@ -150,7 +150,7 @@ func awaitingTasks(t *testing.T) (*cluster, *site, raygo.TaskID) {
 	}
 	busy.calls(long, 200)
 	owner := tw.add("owner", 0, nil).start()
-	return tw, owner, owner.reserve(raygo.GroupPack, 1, 4)
+	return tw, owner, owner.reserve(model.GroupPack, 1, 4)
 }
 
 func TestNewcomersThatCannotHoldAGroupDoNotStarveIt(t *testing.T) {
@@ -187,10 +187,10 @@ func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
 	for _, detached := range []bool{false, true} {
 		tw := newCluster(t, 4, 2)
 		s := tw.sites[0]
-		s.job, s.driver = raygo.JobID{1}, raygo.ProcID(uint64(s.tag)<<32|1000)
+		s.job, s.driver = model.JobID{1}, model.ProcID(uint64(s.tag)<<32|1000)
 		s.step(&msg.JobStarted{Job: s.job, Driver: s.driver, Detached: detached})
 		tw.run(time.Second)
-		id := s.reserve(raygo.GroupSpread, 4, 1)
+		id := s.reserve(model.GroupSpread, 4, 1)
 		tw.run(time.Second)
 		before := s.groupView(id).At
 		tw.crash(s)
@@ -219,16 +219,16 @@ func TestAGroupSurvivesItsOwnerOnlyInADetachedJob(t *testing.T) {
 func TestAScriptsGroupEndsWithItsProcessWhenTheOwnerDiesToo(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	s := tw.sites[0]
-	s.job, s.driver = raygo.JobID{1}, raygo.ProcID(uint64(s.tag)<<32|1000)
+	s.job, s.driver = model.JobID{1}, model.ProcID(uint64(s.tag)<<32|1000)
 	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver, Detached: true})
-	o := raygo.DefaultOptions()
+	o := model.DefaultOptions()
 	o.Name = "raygo.script"
-	script, group := raygo.NewTaskID(s.job, s.driver, 1), raygo.NewTaskID(s.job, s.driver+1, 1)
+	script, group := model.NewTaskID(s.job, s.driver, 1), model.NewTaskID(s.job, s.driver+1, 1)
 	s.step(&msg.Submit{Task: script, Class: s.define(o.Name, &kind{run: time.Hour}, o), Proc: s.driver})
 	s.step(&msg.JobAttached{Job: s.job, Driver: s.driver + 1})
 	s.nextC++
-	r := &raygo.Request{Op: raygo.OpCreateGroup, Group: &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: q(1)}}}}
-	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: raygo.Options{NumReturns: 1, Request: r}})
+	r := &model.Request{Op: model.OpCreateGroup, Group: &model.GroupOptions{Bundles: []model.Bundle{{CPU: q(1)}}}}
+	s.step(&msg.ClassDefined{Class: s.nextC, Job: s.job, Options: model.Options{NumReturns: 1, Request: r}})
 	s.step(&msg.Submit{Task: group, Class: s.nextC, Proc: s.driver + 1, Parent: script})
 	tw.run(2 * time.Second)
 	if state := s.groupView(group).State; state != msg.GroupCreated {
@@ -250,7 +250,7 @@ func TestAJobEntersOnlyTheBundlesOfItsOwnUser(t *testing.T) {
 		tw := newCluster(t, 2, 1)
 		host, guest := tw.sites[0].start(), tw.sites[1].start()
 		host.step(&msg.JobBelongs{Job: host.job, User: "ann"})
-		id := host.reserve(raygo.GroupPack, 1, 1)
+		id := host.reserve(model.GroupPack, 1, 1)
 		ref := guest.submit(guest.defineIn("f", time.Second, id, 0))
 		seen := host.groupView(id)
 		guest.step(&msg.GroupSeen{Job: guest.job, Group: id, Bundles: seen.Request.Group.Bundles, At: seen.At})
@@ -266,15 +266,15 @@ func TestAJobEntersOnlyTheBundlesOfItsOwnUser(t *testing.T) {
 func TestActorsLeaveTheRicherBundleToWhoNeedsIt(t *testing.T) {
 	for _, owner := range []int{0, 1} {
 		tw := newCluster(t, 1, 4)
-		tw.add("rich", 5, nil, func(c *Config) { c.Resources.Custom = map[string]raygo.Quantity{"disk": q(1)} })
+		tw.add("rich", 5, nil, func(c *Config) { c.Resources.Custom = map[string]model.Quantity{"disk": q(1)} })
 		s := tw.sites[owner].start()
-		rich := raygo.Bundle{CPU: q(1), Custom: map[string]raygo.Quantity{"disk": q(1)}}
-		bundles := append(slices.Repeat([]raygo.Bundle{{CPU: q(1)}}, 6), rich)
-		id := s.askAbout(&raygo.Request{Op: raygo.OpCreateGroup, Group: &raygo.GroupOptions{
-			Strategy: raygo.GroupSpread, Bundles: bundles,
+		rich := model.Bundle{CPU: q(1), Custom: map[string]model.Quantity{"disk": q(1)}}
+		bundles := append(slices.Repeat([]model.Bundle{{CPU: q(1)}}, 6), rich)
+		id := s.askAbout(&model.Request{Op: model.OpCreateGroup, Group: &model.GroupOptions{
+			Strategy: model.GroupSpread, Bundles: bundles,
 		}}, nil)
 		tw.run(time.Second)
-		o := raygo.Options{CPU: q(1), Actor: &raygo.ActorOptions{}, Group: &raygo.Membership{ID: id, Bundle: -1}}
+		o := model.Options{CPU: q(1), Actor: &model.ActorOptions{}, Group: &model.Membership{ID: id, Bundle: -1}}
 		plain := s.define("plain", &kind{run: time.Hour}, o)
 		for _, step := range []struct {
 			actors int
@@ -286,7 +286,7 @@ func TestActorsLeaveTheRicherBundleToWhoNeedsIt(t *testing.T) {
 			tw.run(time.Second)
 			var free []int
 			for _, b := range slices.Concat(tw.sites[0].c.Bundles(), tw.sites[1].c.Bundles()) {
-				if b.Free[raygo.CPU] > 0 {
+				if b.Free[model.CPU] > 0 {
 					free = append(free, b.Index)
 				}
 			}
@@ -302,10 +302,10 @@ func TestTasksWithoutCPUsShareWorkersInAGroupOrAllGetOne(t *testing.T) {
 	for _, run := range []time.Duration{time.Microsecond, time.Hour} {
 		tw := newCluster(t, 2, 2)
 		s := tw.sites[0].start()
-		id := s.reserve(raygo.GroupStrictSpread, 2, 1)
+		id := s.reserve(model.GroupStrictSpread, 2, 1)
 		tw.run(time.Second)
 		for i := range tasks {
-			o := raygo.Options{NumReturns: 1, Group: &raygo.Membership{ID: id, Bundle: i % 2}}
+			o := model.Options{NumReturns: 1, Group: &model.Membership{ID: id, Bundle: i % 2}}
 			s.submit(s.define("f", &kind{run: run}, o))
 		}
 		tw.run(5 * time.Second)

@@ -1,7 +1,7 @@
 package sched
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -76,7 +76,7 @@ func (j *jobHere) startLog(info []byte) {
 	c.emit(&msg.JobLogged{Job: j.id})
 }
 
-func (h ownerHost) Vacate(id raygo.JobID) {
+func (h ownerHost) Vacate(id model.JobID) {
 	const why = "its program has ended, and no detached actor or placement group is left"
 	h.c.jobs[id].finish(&msg.JobEnded{Job: id, Reason: why})
 }

@@ -3,7 +3,7 @@ package sched
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -59,13 +59,13 @@ func (j *jobHere) reportToOwner(r *msg.TaskResult) {
 	}
 }
 
-func (h executorHost) Stand(id raygo.JobID, s msg.Stand) {
+func (h executorHost) Stand(id model.JobID, s msg.Stand) {
 	if session := h.c.jobs[id].session; session != nil {
 		h.c.outgoing.addStand(session, s)
 	}
 }
 
-func (h executorHost) Send(id raygo.JobID, m msg.Message) {
+func (h executorHost) Send(id model.JobID, m msg.Message) {
 	if item, ok := m.(*msg.Yielded); ok {
 		h.c.jobs[id].yield(item)
 		return
@@ -89,7 +89,7 @@ func (j *jobHere) yield(item *msg.Yielded) {
 
 // Discard has the stored values of an attempt that does not count deleted. If this peer owns the job,
 // the owner decides, since the bytes may be the only ones of an object that is needed.
-func (h executorHost) Discard(task raygo.TaskID, made []msg.Outcome) {
+func (h executorHost) Discard(task model.TaskID, made []msg.Outcome) {
 	if o := h.c.ownerOf(task.Job()); o != nil {
 		o.Apply(&job.End{Peer: h.c.cfg.Self, TaskResult: msg.TaskResult{Task: task, Outcomes: made}}) // of no award
 		return
@@ -101,13 +101,13 @@ func (h executorHost) Discard(task raygo.TaskID, made []msg.Outcome) {
 	}
 }
 
-func (h executorHost) Attach(id raygo.JobID, proc raygo.ProcID) bool {
+func (h executorHost) Attach(id model.JobID, proc model.ProcID) bool {
 	return h.c.jobs[id].attach(proc, nil)
 }
 
-func (h executorHost) Detach(proc raygo.ProcID) { h.c.detach(proc) }
+func (h executorHost) Detach(proc model.ProcID) { h.c.detach(proc) }
 
-func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
+func (h executorHost) HoldsRefs(id model.ProcID) bool {
 	p := h.c.procs[id]
 	if p != nil && p.job.private.HoldsRefs(id) {
 		return true
@@ -119,7 +119,7 @@ func (h executorHost) HoldsRefs(id raygo.ProcID) bool {
 	return known != nil && known.Holds() > 0
 }
 
-func (h executorHost) ChildrenRun(id raygo.JobID, depth int32) bool {
+func (h executorHost) ChildrenRun(id model.JobID, depth int32) bool {
 	o := h.c.ownerOf(id)
 	return o != nil && o.State.ChildrenRun(depth)
 }
@@ -129,7 +129,7 @@ func (h executorHost) Runs(class msg.ClassID) bool {
 	return cl != nil && cl.placed != nil && cl.placed.Runs()
 }
 
-func (h executorHost) Vacated(id raygo.JobID) {
+func (h executorHost) Vacated(id model.JobID) {
 	for _, a := range h.c.jobs[id].cancels {
 		h.c.emit(&a)
 	}
@@ -158,7 +158,7 @@ func (h ownerHost) Tell(peer string, a msg.Answer) {
 	}
 }
 
-func (h ownerHost) Free(peer string, id raygo.ObjectID) {
+func (h ownerHost) Free(peer string, id model.ObjectID) {
 	if keeper, isDisk := job.PeerOf(peer); isDisk {
 		if o := h.c.ownerOf(id.Job()); o != nil {
 			o.FreeSaved(keeper, id)
@@ -175,13 +175,13 @@ func (h ownerHost) Free(peer string, id raygo.ObjectID) {
 	}
 }
 
-func (h ownerHost) Open(id raygo.JobID, peer string) { h.c.peers[peer].open(h.c.jobs[id]) }
+func (h ownerHost) Open(id model.JobID, peer string) { h.c.peers[peer].open(h.c.jobs[id]) }
 
 func (h ownerHost) Introduce(peer string, class msg.ClassID) { failoverHost(h).Introduce(peer, class) }
 
-func (h ownerHost) CanMove(id raygo.JobID) bool { return h.c.jobs[id].outlivesPeer() }
+func (h ownerHost) CanMove(id model.JobID) bool { return h.c.jobs[id].outlivesPeer() }
 
-func (h ownerHost) Expire(id raygo.JobID, why string) {
+func (h ownerHost) Expire(id model.JobID, why string) {
 	j := h.c.jobs[id]
 	j.done.Expired = why
 	j.finish(&msg.JobEnded{Job: id, Reason: why})

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -15,8 +15,8 @@ import (
 func TestImpostor(t *testing.T) {
 	tw := newCluster(t, 6, 2)
 	a := tw.sites[0].startDetached()
-	cl := a.define("f", &kind{run: 10 * time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+	cl := a.define("f", &kind{run: 10 * time.Second}, opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 12 {
 		ids = append(ids, a.submit(cl))
 	}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/internal/private"
@@ -19,7 +19,7 @@ import (
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.
 type jobHere struct {
 	c  *Core
-	id raygo.JobID
+	id model.JobID
 
 	// run is the job at this peer's executor. Every job has one.
 	run *executor.Job
@@ -30,7 +30,7 @@ type jobHere struct {
 	owner *peer
 
 	// driver is the program that started the job at this peer. It is 0 if the job began elsewhere.
-	driver raygo.ProcID
+	driver model.ProcID
 
 	// roster is set while this peer owns the job, and log too if followers are to keep its log.
 	// session is set while another peer owns it.
@@ -63,7 +63,7 @@ type jobHere struct {
 	isTouched bool
 
 	// gates has a gate for each process here with medium values that may lack a second copy.
-	gates map[raygo.ProcID]*gate
+	gates map[model.ProcID]*gate
 
 	// classChanges counts the classes that were defined or released since the last sweep: see
 	// classes.go.
@@ -100,7 +100,7 @@ type classHere struct {
 const ownClass msg.ClassID = 1 << 31
 
 // liveJob finds a job that has not ended.
-func (c *Core) liveJob(id raygo.JobID) *jobHere {
+func (c *Core) liveJob(id model.JobID) *jobHere {
 	if j := c.jobs[id]; j != nil && !j.ended {
 		return j
 	}
@@ -108,7 +108,7 @@ func (c *Core) liveJob(id raygo.JobID) *jobHere {
 }
 
 // ownerOf finds a job that this peer owns.
-func (c *Core) ownerOf(id raygo.JobID) *owner.Owner {
+func (c *Core) ownerOf(id model.JobID) *owner.Owner {
 	if j := c.jobs[id]; j != nil {
 		return j.own
 	}
@@ -123,10 +123,10 @@ func (c *Core) ownJobs() []*jobHere {
 	return slices.DeleteFunc(c.sortedJobs(), func(j *jobHere) bool { return j.own == nil })
 }
 
-func (c *Core) addJob(id raygo.JobID, ownedBy string) *jobHere {
+func (c *Core) addJob(id model.JobID, ownedBy string) *jobHere {
 	j := &jobHere{
 		c: c, id: id, run: c.exec.Open(id, ownedBy), owner: c.peers[ownedBy], done: msg.JobDone{Job: id},
-		byDef: map[string]*classHere{}, full: map[string]bool{}, gates: map[raygo.ProcID]*gate{},
+		byDef: map[string]*classHere{}, full: map[string]bool{}, gates: map[model.ProcID]*gate{},
 	}
 	j.private = private.New(id, &c.cfg, &c.step, j.run, privateHost{j})
 	c.jobs[id] = j
@@ -237,7 +237,7 @@ func (j *jobHere) learn(spec msg.ClassOf) *classHere {
 
 // toOwner sends a message from this peer's executor, store or processes to the owner of a job, here or
 // at another peer. It drops the message if the job has ended.
-func (c *Core) toOwner(id raygo.JobID, m msg.Message) {
+func (c *Core) toOwner(id model.JobID, m msg.Message) {
 	switch j := c.liveJob(id); {
 	case j == nil:
 	case j.own != nil:

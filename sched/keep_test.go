@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,7 +21,7 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 			b := tw.sites[3]
 			b.attach(job)
 			cl := b.define("f", &kind{run: 2 * time.Millisecond}, opts())
-			var ids []raygo.ObjectID
+			var ids []model.ObjectID
 			for range 10 {
 				ids = append(ids, b.submit(cl))
 			}
@@ -56,12 +56,12 @@ func TestAJobKeepsWhatWasNamed(t *testing.T) {
 // A job lets go what it keeps, not what its first driver still holds.
 func TestAJobLetsGo(t *testing.T) {
 	s := newSim(t, 1)
-	s.job, s.driver = raygo.JobID{2}, 2
+	s.job, s.driver = model.JobID{2}, 2
 	s.one(&msg.JobStarted{Job: s.job, Driver: 2, Detached: true})
 	cl := s.define(opts())
 	a := s.submit(cl)
 	s.ok(a, "v")
-	ids := []raygo.ObjectID{a.Object(0)}
+	ids := []model.ObjectID{a.Object(0)}
 	s.one(&msg.Borrow{Proc: 2, Objects: ids, ForJob: true})
 	s.one(&msg.JobAttached{Job: s.job, Driver: 3})
 	s.one(&msg.Release{Proc: 3, Objects: ids, ForJob: true})

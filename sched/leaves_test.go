@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,10 +14,10 @@ func TestWhoLeavesWaitsForTheNextOwner(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a, b := tw.sites[0].startDetached(), tw.sites[1]
 	cl := a.define("make", &kind{run: time.Millisecond, big: 1 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id})))
 	x := a.submit(cl)
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 	tw.crash(a)
 	b.step(&msg.Drain{})
 	for range 3000 {

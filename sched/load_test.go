@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -41,9 +41,9 @@ func load80(b *testing.B, n int) {
 	burst := 20
 	tasks := 0
 	dur := 20.0
-	born := map[raygo.TaskID]time.Time{}
+	born := map[model.TaskID]time.Time{}
 	var waits []time.Duration
-	tw.ranAt = func(id raygo.TaskID) { waits = append(waits, tw.now.Sub(born[id])) }
+	tw.ranAt = func(id model.TaskID) { waits = append(waits, tw.now.Sub(born[id])) }
 	for i, a := range as {
 		at := 0.0
 		for at < dur {
@@ -77,7 +77,7 @@ func load80(b *testing.B, n int) {
 }
 
 // omniscient are the waits of the same tasks on as many slots in one queue.
-func omniscient(born map[raygo.TaskID]time.Time, slots int, run time.Duration) []time.Duration {
+func omniscient(born map[model.TaskID]time.Time, slots int, run time.Duration) []time.Duration {
 	var at []time.Time
 	for _, b := range born {
 		at = append(at, b)

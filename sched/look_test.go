@@ -3,17 +3,17 @@ package sched
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Tasks that wait are gone through from the oldest on, and none of the others is left out.
 func TestTasksByTheirPlace(t *testing.T) {
 	s := newSim(t, 4)
-	cl := s.define(opts(func(*raygo.Options) {}))
+	cl := s.define(opts(func(*model.Options) {}))
 	for range 300 {
 		s.submit(cl)
 	}
-	seen, last := map[raygo.TaskID]bool{}, raygo.TaskID{}
+	seen, last := map[model.TaskID]bool{}, model.TaskID{}
 	s.c.Placed(func(v *TaskView) { seen[v.ID] = true })
 	placed := len(seen)
 	parts := s.c.Parts()

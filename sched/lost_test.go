@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -16,7 +16,7 @@ func TestSlowRebuildIsWaitedFor(t *testing.T) {
 	a, b := tw.sites[0].start(), tw.sites[1]
 	k := &kind{run: time.Millisecond, big: 1 << 20}
 	x := a.submit(
-		a.define("f", k, opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))))
+		a.define("f", k, opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))))
 	tw.run(time.Second)
 	k.run = 5 * time.Minute
 	tw.kill(b)
@@ -27,17 +27,17 @@ func TestSlowRebuildIsWaitedFor(t *testing.T) {
 		t.Fatalf("while it is made again: %+v", v)
 	}
 	tw.run(2 * time.Minute)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 }
 
 // behaviour 121
 func TestLostPut(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	var put raygo.ObjectID
+	var put model.ObjectID
 	there := a.define("putter", &kind{do: func(s *site, e *msg.Execute) {
 		s.seq++
-		put = raygo.NewTaskID(a.job, s.procs[e.Worker], 1000+s.seq).Object(0)
+		put = model.NewTaskID(a.job, s.procs[e.Worker], 1000+s.seq).Object(0)
 		s.store[put] = true
 		s.step(&msg.Put{
 			Object: put, Proc: s.procs[e.Worker], Value: msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: put},
@@ -45,17 +45,17 @@ func TestLostPut(t *testing.T) {
 		s.over(&msg.Result{
 			Worker: e.Worker, Task: e.Task, Award: e.Award,
 			Outcomes: []msg.Outcome{
-				{Value: msg.Value{Kind: msg.Inline, Bytes: []byte{1}}, Nested: []raygo.ObjectID{put}},
+				{Value: msg.Value{Kind: msg.Inline, Bytes: []byte{1}}, Nested: []model.ObjectID{put}},
 			},
 		})
 	}}, onPeer(b))
 	outer := a.submit(there)
 	tw.run(time.Second)
-	a.step(&msg.Borrow{Proc: a.driver, Objects: []raygo.ObjectID{put}})
+	a.step(&msg.Borrow{Proc: a.driver, Objects: []model.ObjectID{put}})
 	use := a.define("use", &kind{run: time.Millisecond}, opts())
 	made := a.submit(use, put)
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{outer, made})
+	a.all([]model.ObjectID{outer, made})
 	for _, s := range tw.sites { // no copy but the first
 		if s != b {
 			delete(s.store, put)
@@ -68,12 +68,12 @@ func TestLostPut(t *testing.T) {
 	late := a.submit(use, put)
 	a.want(put)
 	tw.run(2 * time.Second)
-	for _, id := range []raygo.ObjectID{put, late} {
-		if v := a.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost {
+	for _, id := range []model.ObjectID{put, late} {
+		if v := a.values[id]; v.Kind != msg.Failed || v.Code != model.CodeObjectLost {
 			t.Fatalf("%+v", v)
 		}
 	}
-	a.all([]raygo.ObjectID{made})
+	a.all([]model.ObjectID{made})
 }
 
 // behaviour 125
@@ -81,12 +81,12 @@ func TestLineageHasALimit(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a, b := tw.add("owner", 2, nil, func(c *Config) { c.MaxArgs = 1 << 30 }).start(), tw.sites[1]
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true})))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true})))
 	args := make([]byte, 1<<20)
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range job.MaxLineage>>20 + 10 {
 		a.seq++
-		id := raygo.NewTaskID(a.job, a.driver, a.seq)
+		id := model.NewTaskID(a.job, a.driver, a.seq)
 		a.step(&msg.Submit{Task: id, Class: cl, Proc: a.driver, Args: args})
 		ids = append(ids, id.Object(0))
 	}
@@ -100,7 +100,7 @@ func TestLineageHasALimit(t *testing.T) {
 	for _, id := range ids {
 		switch v := a.values[id]; {
 		case v.Kind == msg.Stored:
-		case v.Kind == msg.Failed && v.Code == raygo.CodeObjectLost && strings.Contains(v.Failure.Message, "limit"):
+		case v.Kind == msg.Failed && v.Code == model.CodeObjectLost && strings.Contains(v.Failure.Message, "limit"):
 			refused++
 		default:
 			t.Fatalf("%+v", v)
@@ -115,7 +115,7 @@ func TestLineageHasALimit(t *testing.T) {
 func TestWarningOfADeath(t *testing.T) {
 	tw := newCluster(t, 4, 2)
 	a := tw.sites[0].start()
-	cl := a.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
+	cl := a.define("f", &kind{run: time.Second}, opts(strategy(model.Strategy{Kind: model.StrategySpread})))
 	for range 8 {
 		a.submit(cl)
 	}
@@ -136,7 +136,7 @@ func TestWarningOfADeath(t *testing.T) {
 func TestItemsLostOneByOne(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	made := generate(6, time.Millisecond)
 	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
 		if s == b { // all items, and no end
@@ -153,7 +153,7 @@ func TestItemsLostOneByOne(t *testing.T) {
 		made(s, e)
 	}}, generator(soft))
 	id := a.submit(cl).Task()
-	var refs []raygo.ObjectID
+	var refs []model.ObjectID
 	for i := range uint32(6) {
 		refs = append(refs, id.Object(i))
 	}
@@ -182,7 +182,7 @@ func TestLostItemsOfAClosedStream(t *testing.T) {
 func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	const had, has = 6, 1000
 	most := uint32(0)
 	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
@@ -205,7 +205,7 @@ func lostItemsOfAClosedStream(t *testing.T, downFirst bool) {
 		next(0)
 	}}, generator(soft))
 	id := a.submit(cl).Task()
-	var refs []raygo.ObjectID
+	var refs []model.ObjectID
 	for i := range uint32(had) {
 		refs = append(refs, id.Object(i))
 	}
@@ -233,10 +233,10 @@ func TestArgumentLostWhileQueued(t *testing.T) {
 	tw := newCluster(t, 1, 0)
 	a, b := tw.sites[0].start(), tw.add("b", 2, nil)
 	x := a.submit(a.define("f", &kind{run: time.Millisecond, big: 1 << 20},
-		opts(func(o *raygo.Options) { o.MaxRetries = 0 })))
+		opts(func(o *model.Options) { o.MaxRetries = 0 })))
 	tw.run(time.Second)
 	use := &kind{run: time.Millisecond}
-	y := a.submit(a.define("use", use, opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}))),
+	y := a.submit(a.define("use", use, opts(strategy(model.Strategy{Kind: model.StrategyLabels, Selector: "zone=z"}))),
 		x)
 	tw.run(time.Second)
 	tw.kill(b)
@@ -246,7 +246,7 @@ func TestArgumentLostWhileQueued(t *testing.T) {
 	z := tw.add("z", 2, map[string]string{"zone": "z"})
 	a.want(y)
 	tw.run(5 * time.Second)
-	if v := a.values[y]; v.Kind != msg.Failed || v.Code != raygo.CodeObjectLost || z.ran != 0 {
+	if v := a.values[y]; v.Kind != msg.Failed || v.Code != model.CodeObjectLost || z.ran != 0 {
 		t.Fatalf("%+v, and z ran %d tasks", v, z.ran)
 	}
 }
@@ -262,7 +262,7 @@ func TestItemLostAgainWhileMadeAgain(t *testing.T) {
 func itemLostAgain(t *testing.T, closed, ends bool) {
 	tw := newCluster(t, 1, 0)
 	a, b, d := tw.sites[0].start(), tw.add("b", 2, nil), tw.add("d", 2, nil)
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	yield := func(s *site, e *msg.Execute, i uint32) {
 		item := e.Task.Object(i)
 		s.store[item] = true
@@ -326,7 +326,7 @@ func itemLostAgain(t *testing.T, closed, ends bool) {
 }
 
 // takeItems has the driver take the first n items of a generator.
-func (s *site) takeItems(id raygo.TaskID, n uint32) (refs []raygo.ObjectID) {
+func (s *site) takeItems(id model.TaskID, n uint32) (refs []model.ObjectID) {
 	for i := range n {
 		refs = append(refs, id.Object(i))
 	}
@@ -341,7 +341,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 	tw := newCluster(t, 1, 0)
 	a, b, d := tw.sites[0].startDetached(), tw.add("b", 2, nil), tw.add("d", 2, nil)
 	h := tw.add("h", 0, nil)
-	soft := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	soft := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("gen", &kind{do: func(s *site, e *msg.Execute) {
 		for i := range uint32(6) {
 			item := e.Task.Object(i)
@@ -381,7 +381,7 @@ func TestItemLostAgainBeforeItsOwnerDies(t *testing.T) {
 func TestClassesPastTheBound(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	var child raygo.ObjectID
+	var child model.ObjectID
 	cl := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		for n := range msg.ClassID(maxTheirs) { // what a hostile peer could tell of
 			if at := a.c.peers[b.id]; at.theirs[1<<20+n] == nil {
@@ -391,13 +391,13 @@ func TestClassesPastTheBound(t *testing.T) {
 		s.nextC++
 		s.step(&msg.ClassDefined{Class: s.nextC, Job: a.job, Function: "g", Options: opts(), Def: []byte("g")})
 		s.seq++
-		task := raygo.NewTaskID(a.job, s.procs[e.Worker], s.seq)
+		task := model.NewTaskID(a.job, s.procs[e.Worker], s.seq)
 		child = task.Object(0)
 		s.step(&msg.Submit{Task: task, Class: s.nextC, Proc: s.procs[e.Worker], Parent: e.Task})
 	}}, onPeer(b))
 	a.submit(cl)
 	tw.run(time.Second)
-	if v := b.values[child]; v.Kind != msg.Failed || v.Code != raygo.CodeQueueFull {
+	if v := b.values[child]; v.Kind != msg.Failed || v.Code != model.CodeQueueFull {
 		t.Fatalf("%+v", v)
 	}
 }
@@ -408,12 +408,12 @@ func TestStaleAwardFromAPeer(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.submit(a.define("f", &kind{run: time.Second}, onPeer(b)))
-	y := a.submit(a.define("gen", &kind{do: func(*site, *msg.Execute) {}}, generator(opts(func(o *raygo.Options) {
-		o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}
+	y := a.submit(a.define("gen", &kind{do: func(*site, *msg.Execute) {}}, generator(opts(func(o *model.Options) {
+		o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: b.id}
 		o.CPU = 0
 	}))))
 	tw.run(300 * time.Millisecond)
-	stale := func(id raygo.TaskID) uint32 {
+	stale := func(id model.TaskID) uint32 {
 		held := a.c.ownerOf(a.job).State.Task(id)
 		if held == nil || held.At != b.id {
 			t.Fatalf("%s is not at the peer", id)

@@ -1,7 +1,7 @@
 package sched
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -9,7 +9,7 @@ import (
 // the store, so that it goes to its reader directly and not through the job's owner.
 
 // StoresResults reports whether the medium results of a task that runs here should be stored, and its class.
-func (c *Core) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) {
+func (c *Core) StoresResults(task model.TaskID) (class msg.ClassID, stores bool) {
 	j := c.liveJob(task.Job())
 	if j == nil || !j.storesMedium() {
 		return 0, false
@@ -20,7 +20,7 @@ func (c *Core) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool)
 
 // StoresPuts reports whether the medium values that a process puts should be stored. isDriver says that the
 // process is neither a worker nor started by one.
-func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
+func (c *Core) StoresPuts(id model.ProcID, isDriver bool) bool {
 	p := c.procs[id]
 	switch {
 	case p == nil || !p.job.storesMedium() && !p.job.hasManyValues():
@@ -33,16 +33,16 @@ func (c *Core) StoresPuts(id raygo.ProcID, isDriver bool) bool {
 
 // StoresArguments is StoresPuts for the arguments of a call. Beside an owner without a log, they already
 // travel just once. A driver's go into the log, so that its calls run while its machine is away.
-func (c *Core) StoresArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
+func (c *Core) StoresArguments(id model.ProcID, isDriver bool, class msg.ClassID) bool {
 	return c.storesArguments(id, isDriver, class, false) && !c.classes[class].job.endsHere()
 }
 
 // StoresRepeatedArguments is StoresArguments for a value that earlier calls have had too.
-func (c *Core) StoresRepeatedArguments(id raygo.ProcID, isDriver bool, class msg.ClassID) bool {
+func (c *Core) StoresRepeatedArguments(id model.ProcID, isDriver bool, class msg.ClassID) bool {
 	return c.storesArguments(id, isDriver, class, true)
 }
 
-func (c *Core) storesArguments(id raygo.ProcID, isDriver bool, class msg.ClassID, isRepeated bool) bool {
+func (c *Core) storesArguments(id model.ProcID, isDriver bool, class msg.ClassID, isRepeated bool) bool {
 	cl := c.classes[class]
 	if cl == nil || c.procs[id] == nil || (isDriver && !cl.job.endsHere()) {
 		return false
@@ -55,14 +55,14 @@ func (c *Core) storesArguments(id raygo.ProcID, isDriver bool, class msg.ClassID
 }
 
 // HasOtherStores reports whether the values of a job may have to travel to other peers.
-func (c *Core) HasOtherStores(id raygo.JobID) bool {
+func (c *Core) HasOtherStores(id model.JobID) bool {
 	j := c.liveJob(id)
 	return j != nil && j.storesMedium()
 }
 
 // CanBorrow reports whether a Borrow in this step would surely find an object, with its bytes here. In a job
 // with a log, the next owner might get the Borrow after it has freed the object.
-func (c *Core) CanBorrow(id raygo.ObjectID) bool {
+func (c *Core) CanBorrow(id model.ObjectID) bool {
 	j, o := c.liveJob(id.Job()), c.object(id)
 	return j != nil && j.endsHere() && o != nil && o.IsAt(c.cfg.Self)
 }

@@ -3,17 +3,17 @@ package sched
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
 )
 
 // NamedActor is a living actor with a name, in a job that this peer owns or has a copy of.
 type NamedActor struct {
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Options are shared, and must not be changed.
-	Options *raygo.ActorOptions
+	Options *model.ActorOptions
 
 	Created int64 // Unix nanoseconds
 
@@ -77,7 +77,7 @@ func (c *Core) states(yield func(*job.State, string) bool) {
 
 // Decides reports whether this peer owns a job and can commit. If so, an actor or a group that this
 // peer does not find in the job does not exist.
-func (c *Core) Decides(id raygo.JobID) bool {
+func (c *Core) Decides(id model.JobID) bool {
 	for s, owner := range c.states {
 		if s.ID == id {
 			return owner == c.cfg.Self

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,31 +18,31 @@ func (s *sim) freeOf(name string) float64 {
 func TestBlockedGivesItsCPUBack(t *testing.T) {
 	s := newSim(t, 1, func(c *Config) {
 		c.Resources.GPUIDs = []string{"0"}
-		c.Resources.Custom = map[string]raygo.Quantity{"x": q(1)}
+		c.Resources.Custom = map[string]model.Quantity{"x": q(1)}
 	})
-	parent := s.define(opts(func(o *raygo.Options) {
-		o.CPU, o.GPU, o.Memory, o.Custom = q(0.75), q(0.5), 1<<20, map[string]raygo.Quantity{"x": q(0.3)}
+	parent := s.define(opts(func(o *model.Options) {
+		o.CPU, o.GPU, o.Memory, o.Custom = q(0.75), q(0.5), 1<<20, map[string]model.Quantity{"x": q(0.3)}
 	}))
 	kid := s.define(opts())
 	p := s.submit(parent)
 	k := s.submit(kid, s.child(p))
-	s.expect("child", s.state(k), raygo.PendingNodeAssignment)
+	s.expect("child", s.state(k), model.PendingNodeAssignment)
 	s.block(p)
-	s.expect("parent", s.state(p), raygo.RunningInGet)
-	s.expect("child", s.state(k), raygo.Running)
-	s.expect("GPU stays held", s.freeOf(raygo.GPU), 0.5)
+	s.expect("parent", s.state(p), model.RunningInGet)
+	s.expect("child", s.state(k), model.Running)
+	s.expect("GPU stays held", s.freeOf(model.GPU), 0.5)
 	s.expect("x stays held", s.freeOf("x"), 0.7)
-	s.expect("memory stays held", s.freeOf(raygo.Memory), float64(1<<30-1<<20))
-	s.expect("CPU", s.freeOf(raygo.CPU), 0.0)
+	s.expect("memory stays held", s.freeOf(model.Memory), float64(1<<30-1<<20))
+	s.expect("CPU", s.freeOf(model.CPU), 0.0)
 	s.unblock(p)
 	s.unblock(p)
 	s.expect("no CPU, no resume", len(find[*msg.Resume](s.all)), 0)
-	s.expect("parent", s.state(p), raygo.RunningInGet)
+	s.expect("parent", s.state(p), model.RunningInGet)
 	other := s.submit(kid)
 	s.ok(k, "v")
 	s.expect("resumed before a new task", len(find[*msg.Resume](s.all)), 1)
-	s.expect("parent", s.state(p), raygo.Running)
-	s.expect("other", s.state(other), raygo.PendingNodeAssignment)
+	s.expect("parent", s.state(p), model.Running)
+	s.expect("other", s.state(other), model.PendingNodeAssignment)
 	s.ok(p, "v")
 	s.ok(other, "v")
 	s.free()
@@ -50,7 +50,7 @@ func TestBlockedGivesItsCPUBack(t *testing.T) {
 	w := s.submit(parent)
 	x := s.exec(w)
 	s.one(&msg.Blocked{Worker: x.Worker, Task: w, Award: x.Award, InWait: true})
-	s.expect("in wait", s.state(w), raygo.RunningInWait)
+	s.expect("in wait", s.state(w), model.RunningInWait)
 	s.crash(x.Worker, "signal 9") // behaviour 70: back once
 	s.ok(w, "v")
 	s.free()
@@ -59,11 +59,11 @@ func TestBlockedGivesItsCPUBack(t *testing.T) {
 // A blocked task with much to take back is not starved by small ones.
 func TestResumeIsNotStarved(t *testing.T) {
 	s := newSim(t, 2)
-	big, small := s.define(opts(func(o *raygo.Options) { o.CPU = q(2) })),
-		s.define(opts(func(o *raygo.Options) { o.CPU = q(0.5) }))
+	big, small := s.define(opts(func(o *model.Options) { o.CPU = q(2) })),
+		s.define(opts(func(o *model.Options) { o.CPU = q(0.5) }))
 	p := s.submit(big)
 	s.block(p)
-	var ks []raygo.TaskID
+	var ks []model.TaskID
 	for range 8 {
 		ks = append(ks, s.submit(small))
 	}
@@ -73,15 +73,15 @@ func TestResumeIsNotStarved(t *testing.T) {
 		s.ok(k, "v")
 	}
 	s.expect("resumed", len(find[*msg.Resume](s.all)), 1)
-	s.expect("others wait", s.state(ks[4]), raygo.PendingNodeAssignment)
+	s.expect("others wait", s.state(ks[4]), model.PendingNodeAssignment)
 }
 
 // drive plays a program: plan says what a task submits when it begins; it then
 // blocks for its children and ends when all have.
-func (s *sim) drive(plan func(raygo.TaskID) int, cl msg.ClassID, level map[raygo.TaskID]int) {
+func (s *sim) drive(plan func(model.TaskID) int, cl msg.ClassID, level map[model.TaskID]int) {
 	s.t.Helper()
-	waits, parent := map[raygo.TaskID]int{}, map[raygo.TaskID]raygo.TaskID{}
-	begun := map[raygo.TaskID]bool{}
+	waits, parent := map[model.TaskID]int{}, map[model.TaskID]model.TaskID{}
+	begun := map[model.TaskID]bool{}
 	for steps := 0; len(s.running) > 0; steps++ {
 		if steps > 2_000_000 {
 			s.t.Fatal("no end")
@@ -128,7 +128,7 @@ func (s *sim) take() []msg.Effect {
 	return all
 }
 
-func (s *sim) end(id raygo.TaskID, waits map[raygo.TaskID]int, parent map[raygo.TaskID]raygo.TaskID) {
+func (s *sim) end(id model.TaskID, waits map[model.TaskID]int, parent map[model.TaskID]model.TaskID) {
 	s.ok(id, "v")
 	if p, ok := parent[id]; ok {
 		waits[p]--
@@ -143,11 +143,11 @@ func TestManyParents(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.MaxWorkers = 16 })
 	s.nocheck = true // 4000 tasks: the laws are checked at the end
 	cl := s.define(opts())
-	level := map[raygo.TaskID]int{}
+	level := map[model.TaskID]int{}
 	for range 1000 {
 		level[s.submit(cl)] = 1
 	}
-	s.drive(func(id raygo.TaskID) int { return 3 * level[id] }, cl, level)
+	s.drive(func(id model.TaskID) int { return 3 * level[id] }, cl, level)
 	s.nocheck = false
 	s.tick(0)
 	s.free()
@@ -162,9 +162,9 @@ func TestFib(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.MaxWorkers = 4 })
 	s.nocheck = true
 	cl := s.define(opts())
-	level := map[raygo.TaskID]int{}
+	level := map[model.TaskID]int{}
 	level[s.submit(cl)] = 12
-	s.drive(func(id raygo.TaskID) int {
+	s.drive(func(id model.TaskID) int {
 		if level[id] <= 0 {
 			return 0
 		}
@@ -203,9 +203,9 @@ func TestChildOutlivesParent(t *testing.T) {
 	p := s.submit(cl)
 	k := s.submit(cl, s.child(p))
 	proc := s.procs[s.exec(p).Worker]
-	s.one(&msg.Release{Proc: proc, Objects: []raygo.ObjectID{k.Object(0)}})
+	s.one(&msg.Release{Proc: proc, Objects: []model.ObjectID{k.Object(0)}})
 	s.ok(p, "v")
-	s.result(k, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: k.Object(0), Size: 1 << 20})
+	s.result(k, model.StatusOK, msg.Value{Kind: msg.Stored, Store: k.Object(0), Size: 1 << 20})
 	s.expect("its result is freed", s.deleted[k.Object(0)], 1)
 	s.expect("parent in the record", s.ended[len(s.ended)-1].Parent, p)
 	s.release(p.Object(0))
@@ -215,20 +215,20 @@ func TestChildOutlivesParent(t *testing.T) {
 // behaviours 59, 217: a parent that is gone for good takes its children along
 func TestParentFails(t *testing.T) {
 	s := newSim(t, 4)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 0 }))
 	p := s.submit(cl)
 	k := s.submit(cl, s.child(p))
 	g := s.submit(cl, s.child(k))
-	queued := s.submit(s.define(opts(func(o *raygo.Options) { o.CPU = q(4) })), s.child(g))
+	queued := s.submit(s.define(opts(func(o *model.Options) { o.CPU = q(4) })), s.child(g))
 	s.crash(s.exec(p).Worker, "exit code 3")
-	s.failed(p.Object(0), raygo.CodeWorkerCrashed)
-	s.expect("queued grandchild", s.state(queued), raygo.Finished)
+	s.failed(p.Object(0), model.CodeWorkerCrashed)
+	s.expect("queued grandchild", s.state(queued), model.Finished)
 	s.expect("stops", len(find[*msg.Stop](s.all)), 2)
-	s.result(k, raygo.StatusCancelled)
-	s.result(g, raygo.StatusCancelled)
+	s.result(k, model.StatusCancelled)
+	s.result(g, model.StatusCancelled)
 	n := 0
 	for _, e := range s.ended {
-		if e.Final && e.State == raygo.Failed {
+		if e.Final && e.State == model.Failed {
 			n++
 		}
 	}

@@ -3,11 +3,11 @@ package sched
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func (s *sim) put(v msg.Value, nested ...raygo.ObjectID) raygo.ObjectID {
+func (s *sim) put(v msg.Value, nested ...model.ObjectID) model.ObjectID {
 	id := s.taskID().Object(0)
 	if v.Kind == msg.Stored {
 		v.Store = id
@@ -30,30 +30,30 @@ func TestRelease(t *testing.T) {
 	s.release(id, id)
 	s.expect("objects", s.objects(), 0)
 	s.want(id) // behaviour 147
-	s.failed(id, raygo.CodeObjectFreed)
+	s.failed(id, model.CodeObjectFreed)
 }
 
 // behaviours 136, 143: an argument lives until its task ends or fails
 func TestArgumentOfPendingTask(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 0 }))
 	busy := s.submit(cl)
 	id, nested := s.put(stored), s.put(stored)
-	user := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id}; e.Nested = []raygo.ObjectID{nested} })
+	user := s.submit(cl, func(e *msg.Submit) { e.Deps = []model.ObjectID{id}; e.Nested = []model.ObjectID{nested} })
 	s.release(id, nested)
 	s.ok(busy, "v")
 	f := find[*msg.Fetch](s.last)
 	if len(f) != 1 || f[0].Task != user || f[0].Objects[0] != id {
 		t.Fatalf("fetch: %+v", f)
 	}
-	s.expect("state", s.state(user), raygo.PendingArgsFetch)
+	s.expect("state", s.state(user), model.PendingArgsFetch)
 	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award + 1})
 	s.expect("another award", s.running[user] == nil, true)
 	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award})
 	s.one(&msg.ArgsReady{Task: user, Award: f[0].Award})
 	s.expect("deleted", len(s.deleted), 0)
 	s.crash(s.exec(user).Worker, "signal 9")
-	s.failed(user.Object(0), raygo.CodeWorkerCrashed)
+	s.failed(user.Object(0), model.CodeWorkerCrashed)
 	s.expect("unpinned", len(find[*msg.Unpin](s.all)), 1)
 	s.expect("deleted", s.deleted[id]+s.deleted[nested], 2)
 	s.free()
@@ -64,14 +64,14 @@ func TestFetchFails(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id, id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []model.ObjectID{id, id} })
 	b := s.submit(cl)
-	s.one(&msg.ArgsFailed{Task: a, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
-	s.failed(a.Object(0), raygo.CodeStoreFull)
+	s.one(&msg.ArgsFailed{Task: a, Award: 1, Failure: model.Fail(model.CodeStoreFull, "no room")})
+	s.failed(a.Object(0), model.CodeStoreFull)
 	s.ok(b, "v")
 	s.one(&msg.ObjectLost{Object: id})
 	s.want(id)
-	s.failed(id, raygo.CodeObjectLost)
+	s.failed(id, model.CodeObjectLost)
 	s.free()
 }
 
@@ -85,7 +85,7 @@ func TestContainment(t *testing.T) {
 	e := s.exec(a)
 	s.one(&msg.Result{
 		Worker: e.Worker, Task: a, Award: e.Award,
-		Outcomes: []msg.Outcome{{Value: inline("out"), Nested: []raygo.ObjectID{mid, mid}}},
+		Outcomes: []msg.Outcome{{Value: inline("out"), Nested: []model.ObjectID{mid, mid}}},
 	})
 	s.release(in, mid)
 	s.expect("objects", s.objects(), 3)
@@ -101,12 +101,12 @@ func TestBorrowerCrashes(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	a := s.submit(cl, func(e *msg.Submit) { e.Nested = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Nested = []model.ObjectID{id} })
 	for range 2 {
 		e := s.exec(a)
 		p := s.procs[e.Worker]
-		s.one(&msg.Borrow{Proc: p, Objects: []raygo.ObjectID{id, id}})
-		own := raygo.NewTaskID(s.job, p, 1).Object(0)
+		s.one(&msg.Borrow{Proc: p, Objects: []model.ObjectID{id, id}})
+		own := model.NewTaskID(s.job, p, 1).Object(0)
 		s.one(&msg.Put{Object: own, Proc: p, Value: stored})
 		s.crash(e.Worker, "signal 9")
 		s.expect("its own put is gone", s.objects(), 2)
@@ -123,8 +123,8 @@ func TestReleaseWhileWaiting(t *testing.T) {
 	a := s.submit(s.define(opts()))
 	s.want(a.Object(0))
 	s.release(a.Object(0))
-	s.failed(a.Object(0), raygo.CodeObjectFreed)
-	s.result(a, raygo.StatusOK, msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 9})
+	s.failed(a.Object(0), model.CodeObjectFreed)
+	s.result(a, model.StatusOK, msg.Value{Kind: msg.Stored, Store: a.Object(0), Size: 9})
 	s.expect("its bytes go", s.deleted[a.Object(0)], 1)
 	s.expect("objects", s.objects(), 0)
 }
@@ -135,14 +135,14 @@ func TestManyGetters(t *testing.T) {
 	cl := s.define(opts())
 	a := s.submit(cl)
 	for i := range 100 {
-		s.one(&msg.JobAttached{Job: s.job, Driver: raygo.ProcID(1000 + i)})
-		s.one(&msg.Borrow{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
-		s.one(&msg.Want{Proc: raygo.ProcID(1000 + i), Objects: []raygo.ObjectID{a.Object(0)}})
+		s.one(&msg.JobAttached{Job: s.job, Driver: model.ProcID(1000 + i)})
+		s.one(&msg.Borrow{Proc: model.ProcID(1000 + i), Objects: []model.ObjectID{a.Object(0)}})
+		s.one(&msg.Want{Proc: model.ProcID(1000 + i), Objects: []model.ObjectID{a.Object(0)}})
 	}
 	s.ok(a, "v")
 	s.expect("told", s.told[a.Object(0)], 101)
 	for i := range 100 {
-		s.one(&msg.ProcGone{Proc: raygo.ProcID(1000 + i)})
+		s.one(&msg.ProcGone{Proc: model.ProcID(1000 + i)})
 	}
 	s.release(a.Object(0))
 	s.expect("objects", s.objects(), 0)
@@ -156,12 +156,12 @@ func TestReleasedArgument(t *testing.T) {
 	id, kept := s.put(inline("v")), s.put(inline("v"))
 	s.release(id)
 	a := s.submit(cl, func(e *msg.Submit) {
-		e.Deps = []raygo.ObjectID{kept, id, kept}
-		e.Nested = []raygo.ObjectID{id}
+		e.Deps = []model.ObjectID{kept, id, kept}
+		e.Nested = []model.ObjectID{id}
 	})
-	s.failed(a.Object(0), raygo.CodeObjectFreed)
-	b := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{e.Task.Object(0)} })
-	s.failed(b.Object(0), raygo.CodeRefused)
+	s.failed(a.Object(0), model.CodeObjectFreed)
+	b := s.submit(cl, func(e *msg.Submit) { e.Deps = []model.ObjectID{e.Task.Object(0)} })
+	s.failed(b.Object(0), model.CodeRefused)
 	s.release(kept, a.Object(0), b.Object(0))
 	s.expect("objects", s.objects(), 0)
 	s.free()
@@ -171,7 +171,7 @@ func TestReleasedArgument(t *testing.T) {
 func TestFlat(t *testing.T) {
 	s := newSim(t, 2)
 	s.nocheck = true
-	cl := s.define(opts(func(o *raygo.Options) { o.Timeout = 3600e9 }))
+	cl := s.define(opts(func(o *model.Options) { o.Timeout = 3600e9 }))
 	for range 20_000 {
 		a := s.submit(cl)
 		s.ok(a, "v")
@@ -184,7 +184,7 @@ func TestFlat(t *testing.T) {
 // Memoize: a known result settles without a run, an unknown one is offered.
 func TestMemoize(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.Memoize = true }))
+	cl := s.define(opts(func(o *model.Options) { o.Memoize = true }))
 	a := s.submit(cl)
 	s.one(&msg.MemoAnswer{Task: a})
 	s.one(&msg.MemoAnswer{Task: a, Value: inline("forged")})

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,14 +21,14 @@ func parentsOf(t *testing.T, atOwner bool, child *kind, limit int) (a *site, par
 	return a, a.define("parent", &kind{do: func(s *site, e *msg.Execute) {
 		if children == 0 {
 			executor.job = a.job
-			children = s.define("child", child, opts(func(o *raygo.Options) { o.CPU, o.MaxConcurrent = 0, limit }))
+			children = s.define("child", child, opts(func(o *model.Options) { o.CPU, o.MaxConcurrent = 0, limit }))
 		}
 		s.seq++
-		id := raygo.NewTaskID(a.job, s.procs[e.Worker], s.seq)
+		id := model.NewTaskID(a.job, s.procs[e.Worker], s.seq)
 		s.step(&msg.Submit{Task: id, Class: children, Proc: s.procs[e.Worker], Parent: e.Task})
 		blocked++
 		*most = max(*most, blocked)
-		s.await(e, []raygo.ObjectID{id.Object(0)}, func() {
+		s.await(e, []model.ObjectID{id.Object(0)}, func() {
 			blocked--
 			s.finish(e, inline("v"))
 		})

@@ -4,28 +4,28 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // pauseAt has a generator yield an item, and pause at its default limits.
-func (s *sim) pauseAt(t raygo.TaskID, i uint32, v msg.Value) {
+func (s *sim) pauseAt(t model.TaskID, i uint32, v msg.Value) {
 	s.yield(t, i, v)
 	e := s.exec(t)
 	s.one(&msg.Blocked{Worker: e.Worker, Task: t, Award: e.Award, Ahead: true})
 }
 
 func oneGPU(c *Config)          { c.Resources.GPUIDs = []string{"0"} }
-func wholeGPU(o *raygo.Options) { o.GPU = raygo.Unit }
+func wholeGPU(o *model.Options) { o.GPU = model.Unit }
 
-func byDefault(o *raygo.Options) {
-	o.BackpressureItems, o.BackpressureBytes = raygo.DefaultBackpressureItems, raygo.DefaultBackpressureBytes
+func byDefault(o *model.Options) {
+	o.BackpressureItems, o.BackpressureBytes = model.DefaultBackpressureItems, model.DefaultBackpressureBytes
 }
 
 func TestAPausedGeneratorGoesAheadOnlyForWorkThatWaitsForWhatItHolds(t *testing.T) {
 	small := msg.Value{Kind: msg.Inline, Bytes: []byte("x")}
 	for name, c := range map[string]struct {
-		paused, other raygo.Options
+		paused, other model.Options
 		item          msg.Value
 		credit        uint32
 	}{
@@ -61,7 +61,7 @@ func TestAGeneratorGoesAheadOnlyUpToABound(t *testing.T) {
 
 func TestAllValuesGoToTheStoreBeforeTheQuotaIsFull(t *testing.T) {
 	s := newSim(t, 1, func(c *Config) { c.MaxValues = 1 << 20 })
-	var held []raygo.ObjectID
+	var held []model.ObjectID
 	for range 200 {
 		held = append(held, s.put(msg.Value{Kind: msg.Inline, Bytes: make([]byte, 4000)}))
 	}

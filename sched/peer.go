@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -39,7 +39,7 @@ type peer struct {
 
 	// opened has the jobs of this peer that the other was told of. The value is false if it could
 	// not open one. It is still told when that job ends.
-	opened map[raygo.JobID]bool
+	opened map[model.JobID]bool
 
 	// Each peer numbers classes by itself. defined has the classes that the other peer was told of,
 	// by this peer's numbers. theirs has those that it has told of, by its numbers.
@@ -55,7 +55,7 @@ type peer struct {
 	dirty    bool
 	done     msg.Done
 	rollCall uint64
-	frees    []raygo.ObjectID
+	frees    []model.ObjectID
 }
 
 // peerUp makes or updates the record of a linked peer, and tells every part of the core.
@@ -67,7 +67,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	if p == nil {
 		c.presence.Up(e.Peer, e.Incarnation)
 		p = &peer{
-			c: c, id: e.Peer, opened: map[raygo.JobID]bool{}, defined: map[msg.ClassID]bool{},
+			c: c, id: e.Peer, opened: map[model.JobID]bool{}, defined: map[msg.ClassID]bool{},
 			theirs: map[msg.ClassID]*classHere{},
 		}
 		i, _ := slices.BinarySearchFunc(c.peerOrder, p, func(a, b *peer) int { return cmp.Compare(a.id, b.id) })
@@ -78,7 +78,7 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	c.ranking.SetPeer(p.id, e.Totals)
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
-		Works: e.Totals[raygo.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
+		Works: e.Totals[model.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
 		Resting: e.Resting,
 	})
 	if changed := c.placer.PeerUp(e); changed {
@@ -120,7 +120,7 @@ func (c *Core) peerDown(e *msg.PeerDown) {
 	delete(c.step.Sites, p.id)
 	c.setPhase(p.id, msg.Serving)
 	c.peerOrder = slices.DeleteFunc(c.peerOrder, func(q *peer) bool { return q == p })
-	maps.DeleteFunc(c.procs, func(_ raygo.ProcID, pr *proc) bool { return pr.peer == p })
+	maps.DeleteFunc(c.procs, func(_ model.ProcID, pr *proc) bool { return pr.peer == p })
 	c.owners.PeerDown(p.id)
 	c.placer.PeerDown(p.id)
 	c.ranking.SetPeer(p.id, nil)
@@ -229,5 +229,5 @@ func (p *peer) forget(j *jobHere) {
 	delete(p.opened, j.id)
 	p.forgetClasses(j)
 	p.done.Results = slices.DeleteFunc(p.done.Results, func(r msg.TaskResult) bool { return r.Task.Job() == j.id })
-	p.frees = slices.DeleteFunc(p.frees, func(id raygo.ObjectID) bool { return id.Job() == j.id })
+	p.frees = slices.DeleteFunc(p.frees, func(id model.ObjectID) bool { return id.Job() == j.id })
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -26,12 +26,12 @@ func TestPlatforms(t *testing.T) {
 		}
 		return text
 	}
-	job := raygo.JobID{1}
-	totals := map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit, raygo.Memory: 1 << 30}
+	job := model.JobID{1}
+	totals := map[string]model.Quantity{model.CPU: 4 * model.Unit, model.Memory: 1 << 30}
 	step(&msg.PeerUp{Peer: "arm", Tag: 7, Totals: totals, Platform: "linux/arm64"})
 	step(&msg.JobStarted{Job: job, Driver: 1, Platforms: []string{"linux/amd64", "darwin/arm64"}})
-	step(&msg.ClassDefined{Class: 1, Job: job, Function: "f", Options: raygo.DefaultOptions()})
-	task := raygo.NewTaskID(job, 1, 1)
+	step(&msg.ClassDefined{Class: 1, Job: job, Function: "f", Options: model.DefaultOptions()})
+	task := model.NewTaskID(job, 1, 1)
 	warning := step(&msg.Submit{Task: task, Class: 1, Proc: 1})
 	if !strings.Contains(warning, "raygo run --platform linux/arm64") {
 		t.Errorf("the driver is told %q", warning)
@@ -60,7 +60,7 @@ func TestASuccessorRunsOnlyWhatItCan(t *testing.T) {
 	}
 	a := tw.sites[0]
 	a.nextP++
-	a.job, a.driver = raygo.JobID{1}, raygo.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
+	a.job, a.driver = model.JobID{1}, model.ProcID(uint64(a.tag)<<32|uint64(a.nextP))
 	a.step(&msg.JobStarted{Job: a.job, Driver: a.driver, Detached: true, Platforms: []string{"python3.12"}})
 	task := a.submit(a.define("long", &kind{run: time.Minute}, opts())).Task()
 	tw.run(time.Second)

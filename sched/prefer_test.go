@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestSelectorsCanNamePeers(t *testing.T) {
@@ -17,8 +17,8 @@ func TestSelectorsCanNamePeers(t *testing.T) {
 		tw := newCluster(t, 3, 1)
 		a := tw.sites[0].start()
 		cl := a.define("f", &kind{run: time.Second},
-			opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector})))
-		ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
+			opts(strategy(model.Strategy{Kind: model.StrategyLabels, Selector: selector})))
+		ids := []model.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
 		tw.run(5 * time.Second)
 		a.all(ids)
 		used := map[string]bool{}
@@ -38,8 +38,8 @@ func TestAPreferredPeerGetsTasksWhileItHasRoom(t *testing.T) {
 				tw := newCluster(t, peers, 2)
 				a := tw.sites[0].start()
 				cl := a.define("f", &kind{run: time.Second},
-					opts(strategy(raygo.Strategy{Prefer: "ray.io/node-id=" + preferred})))
-				var ids []raygo.ObjectID
+					opts(strategy(model.Strategy{Prefer: "ray.io/node-id=" + preferred})))
+				var ids []model.ObjectID
 				for range 3 {
 					ids = append(ids, a.submit(cl))
 					tw.run(100 * time.Millisecond)
@@ -62,8 +62,8 @@ func TestSpreadAmongThePeersThatMatch(t *testing.T) {
 	tw := newCluster(t, 3, 8)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: time.Second},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "ray.io/node-id!=p1", Spread: true})))
-	ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl), a.submit(cl)}
+		opts(strategy(model.Strategy{Kind: model.StrategyLabels, Selector: "ray.io/node-id!=p1", Spread: true})))
+	ids := []model.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl), a.submit(cl)}
 	tw.run(2 * time.Second)
 	a.all(ids)
 	got := map[string]int{}

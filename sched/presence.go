@@ -3,7 +3,7 @@ package sched
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,10 +21,10 @@ func (c *Core) Grace() time.Duration { return c.step.Grace }
 
 // OwnerlessSince says since when a job has had no owner in reach of this peer that can commit. It is zero
 // while there is one. It leaves out the time for an election, if one is to be expected.
-func (c *Core) OwnerlessSince(id raygo.JobID) time.Time { return c.detached.OwnerlessSince(id) }
+func (c *Core) OwnerlessSince(id model.JobID) time.Time { return c.detached.OwnerlessSince(id) }
 
 // HasScript reports whether the submitted program of a job is placed at this peer.
-func (c *Core) HasScript(id raygo.JobID) bool {
+func (c *Core) HasScript(id model.JobID) bool {
 	j := c.liveJob(id)
 	return j != nil && j.run.HasScript()
 }

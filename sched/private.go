@@ -1,7 +1,7 @@
 package sched
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -27,25 +27,25 @@ func (j privateHost) HasLease() bool            { return j.c.detached.HasLease(j
 func (j privateHost) IsLinked(peer string) bool { return j.c.peers[peer] != nil }
 func (j privateHost) Say(m msg.Message)         { j.c.toOwner(j.id, m) }
 
-func (j privateHost) HasPenalty(opts *raygo.Options, stores bool) bool {
+func (j privateHost) HasPenalty(opts *model.Options, stores bool) bool {
 	return j.c.placer.HasPenalty(opts, stores)
 }
 
-func (j privateHost) Report(proc raygo.ProcID, r *msg.TaskResult) {
+func (j privateHost) Report(proc model.ProcID, r *msg.TaskResult) {
 	attempt := msg.Mark{Task: r.Task, Award: r.Award}
 	if isHeld := j.holdClaimed(proc, attempt, r.Outcomes, &gated{kind: gatedReport, result: r}); !isHeld {
 		j.reportToOwner(r)
 	}
 }
 
-func (j privateHost) Yield(proc raygo.ProcID, item *msg.Yielded) {
+func (j privateHost) Yield(proc model.ProcID, item *msg.Yielded) {
 	attempt, made := msg.Mark{Task: item.Task, Award: item.Award}, []msg.Outcome{item.Outcome}
 	if isHeld := j.holdClaimed(proc, attempt, made, &gated{kind: gatedItem, item: item}); !isHeld {
 		j.Say(item)
 	}
 }
 
-func (j privateHost) ReleaseLater(proc raygo.ProcID, ids []raygo.ObjectID) {
+func (j privateHost) ReleaseLater(proc model.ProcID, ids []model.ObjectID) {
 	j.c.later(func() {
 		release := &msg.Release{Proc: proc, Objects: ids}
 		if g := j.gates[proc]; g != nil && g.claimed > 0 {
@@ -62,15 +62,15 @@ func (j privateHost) Request(r msg.Request) {
 	}
 }
 
-func (j privateHost) Discard(task raygo.TaskID, made []msg.Outcome) {
+func (j privateHost) Discard(task model.TaskID, made []msg.Outcome) {
 	executorHost{j.c}.Discard(task, made)
 }
 
-func (j privateHost) Settle(proc raygo.ProcID, call raygo.TaskID) { j.settle(proc, receiptOf(call)) }
+func (j privateHost) Settle(proc model.ProcID, call model.TaskID) { j.settle(proc, receiptOf(call)) }
 
-func (j privateHost) RetryEnd(proc raygo.ProcID) { j.c.later(func() { j.openGate(proc) }) }
+func (j privateHost) RetryEnd(proc model.ProcID) { j.c.later(func() { j.openGate(proc) }) }
 
-func (j privateHost) RetryLeave(proc raygo.ProcID) { j.c.later(func() { j.c.detach(proc) }) }
+func (j privateHost) RetryLeave(proc model.ProcID) { j.c.later(func() { j.c.detach(proc) }) }
 
 func (j privateHost) Class(id msg.ClassID) *msg.ClassOf {
 	if cl := j.c.classes[id]; cl != nil && cl.job == j.jobHere {
@@ -136,7 +136,7 @@ func (c *Core) obey(owner *peer, message msg.Message) {
 
 // aboutRoutes takes a message about private calls, and reports whether it is one.
 func (p *peer) aboutRoutes(message msg.Message) bool {
-	var id raygo.JobID
+	var id model.JobID
 	switch m := message.(type) {
 	case *msg.RouteOrder, *msg.Inquiry:
 		p.c.obey(p, m)
@@ -161,7 +161,7 @@ func (p *peer) aboutRoutes(message msg.Message) bool {
 }
 
 // expose publishes an object, if it is private, before the owner hears news of its bytes.
-func (c *Core) expose(id raygo.ObjectID) {
+func (c *Core) expose(id model.ObjectID) {
 	if j := c.liveJob(id.Job()); j != nil {
 		j.private.Expose(id)
 	}

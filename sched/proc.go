@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -13,7 +13,7 @@ import (
 // proc is a process of a job. It is attached to one peer, and its job is owned by one. Where the two
 // differ, both know the process, and its peer relays its requests and their answers.
 type proc struct {
-	id  raygo.ProcID
+	id  model.ProcID
 	job *jobHere
 
 	// peer is where the process is attached. It is nil for a process at this peer.
@@ -31,7 +31,7 @@ func (c *Core) sortedProcs() []*proc {
 }
 
 // attach adds a process at a peer, or with nil here. It reports false if the ID is taken.
-func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
+func (j *jobHere) attach(id model.ProcID, at *peer) bool {
 	c := j.c
 	if c.procs[id] != nil {
 		return false
@@ -51,7 +51,7 @@ func (j *jobHere) attach(id raygo.ProcID, at *peer) bool {
 }
 
 // detach handles the end of a process. A job ends with its driver, unless it is detached or a host.
-func (c *Core) detach(id raygo.ProcID) {
+func (c *Core) detach(id model.ProcID) {
 	p := c.procs[id]
 	if p == nil || p.holdsDetach() {
 		return
@@ -132,9 +132,9 @@ func (c *Core) cancelForPerson(e *msg.Cancel) {
 		o.Request(e)
 		return
 	}
-	outcome := raygo.CancelAlreadyDone
+	outcome := model.CancelAlreadyDone
 	if _, runs := c.Task(e.Task); runs { // only its owner can cancel it
-		outcome = raygo.CancelUnreachable
+		outcome = model.CancelUnreachable
 	}
 	c.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: outcome})
 }
@@ -191,7 +191,7 @@ func refsAdded(r msg.Request) int {
 // procJoined attaches a process of the peer to a job of ours.
 func (p *peer) procJoined(m *msg.ProcJoined) {
 	switch c := p.c; {
-	case c.ownerOf(m.Job) == nil || raygo.PeerTag(m.Proc) != p.tag || !p.opened[m.Job]:
+	case c.ownerOf(m.Job) == nil || model.PeerTag(m.Proc) != p.tag || !p.opened[m.Job]:
 	case p.procs >= maxTheirProcs: // it is told when it asks for something: see refuse
 		c.pastBound++
 	default:
@@ -202,7 +202,7 @@ func (p *peer) procJoined(m *msg.ProcJoined) {
 // request takes what the peer relays for one of its processes.
 func (p *peer) request(request msg.Request) {
 	asker := p.c.procs[request.Asker()]
-	if asker == nil && raygo.PeerTag(request.Asker()) == p.tag {
+	if asker == nil && model.PeerTag(request.Asker()) == p.tag {
 		p.refuse(request)
 	}
 	if asker == nil || asker.peer != p {
@@ -213,7 +213,7 @@ func (p *peer) request(request msg.Request) {
 		switch cl := p.theirs[r.Class]; {
 		case !asker.job.own.State.MayGive(r.Proc, r.Task):
 		case cl == nil:
-			p.send(&msg.Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+			p.send(&msg.Notify{Proc: r.Proc, Object: r.Task.Object(0), Value: msg.Fail(model.Fail(model.CodeQueueFull,
 				"its peer has defined more than %d classes: define one per function and set of options, not per call",
 				maxTheirs))})
 		default:
@@ -231,10 +231,10 @@ func (p *peer) request(request msg.Request) {
 // refuse answers a process for which there was no room, so that it does not wait for ever.
 func (p *peer) refuse(request msg.Request) {
 	id := request.Asker()
-	why := msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+	why := msg.Fail(model.Fail(model.CodeQueueFull,
 		"peer %s has %d processes attached to jobs of this one, the limit, or had when this one came",
 		p.id, maxTheirProcs))
-	answer := func(about raygo.JobID, a msg.Answer) {
+	answer := func(about model.JobID, a msg.Answer) {
 		j := p.c.jobs[about] // A peer that has yet to join this term of a log asks again when it does.
 		if p.c.ownerOf(about) != nil && (!j.leadsLog() || !j.roster.IsGreeted(p.id)) {
 			p.send(a)
@@ -257,7 +257,7 @@ func (p *peer) refuse(request msg.Request) {
 		answer(r.Task.Job(), &msg.StreamState{Proc: id, Task: r.Task, Ended: true, Failure: why})
 	case *msg.Cancel:
 		if r.Why == nil {
-			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: raygo.CancelUnreachable})
+			answer(r.Task.Job(), &msg.Cancelled{Proc: id, Request: r.Request, Outcome: model.CancelUnreachable})
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -29,7 +29,7 @@ func (w *chaos) releaseSome(t *dice) {
 	ids := w.ids(t, p.job, 2)
 	for _, id := range ids {
 		if chance(t, 30) {
-			ids = append(ids, id.Task().Object(raygo.StreamIndex))
+			ids = append(ids, id.Task().Object(model.StreamIndex))
 		}
 	}
 	w.do(&msg.Release{Proc: p.id, Objects: ids})
@@ -121,16 +121,16 @@ func (w *chaos) staleEvent(t *dice) {
 // rubbish is events about what is not there, or in the wrong order.
 func (w *chaos) rubbish(t *dice) {
 	p := w.someProc(t)
-	task, _ := pick(t, append(w.tasks, raygo.TaskID{9}, raygo.TaskID{}), "task")
-	index := one(t, []uint32{0, 7, raygo.MaxYields, raygo.StreamIndex, raygo.CompletedIndex})
+	task, _ := pick(t, append(w.tasks, model.TaskID{9}, model.TaskID{}), "task")
+	index := one(t, []uint32{0, 7, model.MaxYields, model.StreamIndex, model.CompletedIndex})
 	id := task.Object(index)
 	k := msg.WorkerID(t.n(0, 9))
 	evs := []msg.Event{
 		&msg.Submit{Task: task, Class: 1, Proc: p.id}, &msg.Submit{Task: task, Class: 99, Proc: 98},
 		&msg.Put{Object: id, Proc: p.id, Value: msg.Value{Kind: 77, Parts: 1 << 31}},
-		&msg.Want{Proc: p.id, Objects: []raygo.ObjectID{id}},
-		&msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
-		&msg.Release{Proc: p.id, Objects: []raygo.ObjectID{id, id}},
+		&msg.Want{Proc: p.id, Objects: []model.ObjectID{id}},
+		&msg.Borrow{Proc: p.id, Objects: []model.ObjectID{id, id}},
+		&msg.Release{Proc: p.id, Objects: []model.ObjectID{id, id}},
 		&msg.Result{Worker: 99, Task: task, Award: 3, Status: 99}, &msg.Yield{Worker: 99, Task: task},
 		&msg.Started{Worker: k, Task: task, Award: 77},
 		&msg.Returned{Worker: k, Tasks: []msg.Mark{{Task: task, Award: 77}}},
@@ -138,13 +138,13 @@ func (w *chaos) rubbish(t *dice) {
 		&msg.WorkerStarted{Worker: 99, Proc: 5}, &msg.WorkerStarted{Worker: k, Proc: p.id},
 		&msg.WorkerFailed{Worker: 99}, &msg.WorkerGone{Worker: 99}, &msg.ArgsReady{Task: task, Award: 77},
 		&msg.ArgsWait{Task: task, Award: 77}, &msg.ArgsFailed{Task: task, Award: 77},
-		&msg.MemoAnswer{Task: task, Award: 77}, &msg.ObjectLost{Object: raygo.ObjectID{9}},
+		&msg.MemoAnswer{Task: task, Award: 77}, &msg.ObjectLost{Object: model.ObjectID{9}},
 		&msg.JobStarted{Job: p.job, Driver: 55},
-		&msg.JobStarted{Job: raygo.JobID{7}, Driver: p.id},
-		&msg.JobAttached{Job: raygo.JobID{9}, Driver: 3}, &msg.JobEnded{Job: raygo.JobID{9}},
-		&msg.ProcGone{Proc: 4444}, &msg.ClassDefined{Class: 1, Job: raygo.JobID{9}},
+		&msg.JobStarted{Job: model.JobID{7}, Driver: p.id},
+		&msg.JobAttached{Job: model.JobID{9}, Driver: 3}, &msg.JobEnded{Job: model.JobID{9}},
+		&msg.ProcGone{Proc: 4444}, &msg.ClassDefined{Class: 1, Job: model.JobID{9}},
 		&msg.StreamClose{Proc: 4444, Task: task},
-		&msg.Cancel{Proc: 4444, Task: raygo.TaskID{9}},
+		&msg.Cancel{Proc: 4444, Task: model.TaskID{9}},
 	}
 	ev, _ := pick(t, evs, "event")
 	_, submits := ev.(*msg.Submit)
@@ -167,7 +167,7 @@ func (w *chaos) lose(t *dice) {
 	job, _ := pick(t, w.jobs, "job")
 	for _, id := range w.ids(t, job, 1) {
 		w.lost[id] = true
-		w.do(&msg.ObjectLost{Object: id, Failure: raygo.Fail(raygo.CodeObjectLost, "gone")})
+		w.do(&msg.ObjectLost{Object: id, Failure: model.Fail(model.CodeObjectLost, "gone")})
 	}
 }
 
@@ -179,7 +179,7 @@ func (w *chaos) end(t *dice) {
 		w.do(&msg.JobEnded{Job: w.jobs[1], Reason: "cancelled"})
 	} else if chance(t, 10) {
 		w.proc++
-		w.procs = append(w.procs, &chaosProc{w.proc, w.jobs[1], map[raygo.ObjectID]int{}})
+		w.procs = append(w.procs, &chaosProc{w.proc, w.jobs[1], map[model.ObjectID]int{}})
 		w.do(&msg.JobAttached{Job: w.jobs[1], Driver: w.proc})
 	}
 }
@@ -226,11 +226,11 @@ func (w *chaos) settleAll() {
 		if w.c.procs[p.id] == nil {
 			continue // its job is over
 		}
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		for o := range w.c.procs[p.id].job.own.State.Objects { // releasing too often does no harm
-			ids = append(ids, slices.Repeat([]raygo.ObjectID{o.ID}, int(o.Refs))...)
+			ids = append(ids, slices.Repeat([]model.ObjectID{o.ID}, int(o.Refs))...)
 		}
-		slices.SortFunc(ids, func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) })
+		slices.SortFunc(ids, func(a, b model.ObjectID) int { return slices.Compare(a[:], b[:]) })
 		w.do(&msg.Release{Proc: p.id, Objects: ids})
 	}
 	for _, j := range w.c.jobs {

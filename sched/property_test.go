@@ -11,7 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -53,8 +53,8 @@ func TestLaws(t *testing.T) {
 		w := newChaos(Config{
 			Self: "self", Seed: 7, MaxWorkers: d.n(2, 6), MaxTasks: 60,
 			Resources: msg.Resources{
-				CPU: raygo.Unit * 2, Memory: 1000, GPUIDs: []string{"a", "b"},
-				Custom: map[string]raygo.Quantity{"x": raygo.Unit},
+				CPU: model.Unit * 2, Memory: 1000, GPUIDs: []string{"a", "b"},
+				Custom: map[string]model.Quantity{"x": model.Unit},
 			},
 		}, t.Fatalf)
 		w.begin(d)
@@ -89,9 +89,9 @@ func (w *chaos) actions() map[string]action {
 
 func (w *chaos) begin(t *dice) {
 	for i := range 2 {
-		job, driver := raygo.JobID{byte(i + 1)}, raygo.ProcID(i+1)
+		job, driver := model.JobID{byte(i + 1)}, model.ProcID(i+1)
 		w.jobs = append(w.jobs, job)
-		w.procs = append(w.procs, &chaosProc{driver, job, map[raygo.ObjectID]int{}})
+		w.procs = append(w.procs, &chaosProc{driver, job, map[model.ObjectID]int{}})
 		w.do(&msg.JobStarted{Job: job, Driver: driver, Detached: i == 1})
 		for range t.n(1, 4) {
 			o := drawOptions(t)
@@ -103,16 +103,16 @@ func (w *chaos) begin(t *dice) {
 	}
 }
 
-func drawOptions(t *dice) raygo.Options {
-	o := raygo.DefaultOptions()
-	o.CPU = one(t, []raygo.Quantity{0, 5000, raygo.Unit, raygo.Unit, raygo.Unit, 2 * raygo.Unit})
+func drawOptions(t *dice) model.Options {
+	o := model.DefaultOptions()
+	o.CPU = one(t, []model.Quantity{0, 5000, model.Unit, model.Unit, model.Unit, 2 * model.Unit})
 	switch t.n(0, 9) {
 	case 0:
-		o.GPU = one(t, []raygo.Quantity{3000, raygo.Unit, 2 * raygo.Unit})
+		o.GPU = one(t, []model.Quantity{3000, model.Unit, 2 * model.Unit})
 	case 1:
 		o.Memory = int64(one(t, []int{400, 1000}))
 	case 2:
-		o.Custom = map[string]raygo.Quantity{"x": 4000}
+		o.Custom = map[string]model.Quantity{"x": 4000}
 	}
 	o.MaxRetries = t.n(-1, 2)
 	o.Priority = t.n(0, 1)
@@ -143,7 +143,7 @@ func drawOptions(t *dice) raygo.Options {
 }
 
 // procOf is a process of the job: its driver or a worker.
-func (w *chaos) procOf(t *dice, job raygo.JobID) *chaosProc {
+func (w *chaos) procOf(t *dice, job model.JobID) *chaosProc {
 	var ps []*chaosProc
 	for _, p := range w.procs {
 		if p.job == job {
@@ -160,9 +160,9 @@ func (w *chaos) procOf(t *dice, job raygo.JobID) *chaosProc {
 }
 
 // ids draws some objects of a job, held or not.
-func (w *chaos) ids(t *dice, job raygo.JobID, most int) []raygo.ObjectID {
-	var ids []raygo.ObjectID
-	var of []raygo.TaskID
+func (w *chaos) ids(t *dice, job model.JobID, most int) []model.ObjectID {
+	var ids []model.ObjectID
+	var of []model.TaskID
 	for _, id := range w.tasks[max(0, len(w.tasks)-12):] {
 		if id.Job() == job {
 			of = append(of, id)
@@ -170,7 +170,7 @@ func (w *chaos) ids(t *dice, job raygo.JobID, most int) []raygo.ObjectID {
 	}
 	for range t.n(0, most) {
 		if task, ok := pick(t, of, "of"); ok {
-			ids = append(ids, task.Object(one(t, []uint32{0, 0, 0, 1, 2, raygo.CompletedIndex})))
+			ids = append(ids, task.Object(one(t, []uint32{0, 0, 0, 1, 2, model.CompletedIndex})))
 		}
 	}
 	return ids
@@ -178,13 +178,13 @@ func (w *chaos) ids(t *dice, job raygo.JobID, most int) []raygo.ObjectID {
 
 // inner draws refs for a value of a task to contain. Those that came later are
 // left out: a cycle of refs is kept until the job ends.
-func (w *chaos) inner(t *dice, of raygo.TaskID) []raygo.ObjectID {
-	return slices.DeleteFunc(w.ids(t, of.Job(), 1), func(id raygo.ObjectID) bool { return id.Task().Seq() >= of.Seq() })
+func (w *chaos) inner(t *dice, of model.TaskID) []model.ObjectID {
+	return slices.DeleteFunc(w.ids(t, of.Job(), 1), func(id model.ObjectID) bool { return id.Task().Seq() >= of.Seq() })
 }
 
-func (w *chaos) newID(job raygo.JobID, p raygo.ProcID) raygo.TaskID {
+func (w *chaos) newID(job model.JobID, p model.ProcID) model.TaskID {
 	w.seq++
-	id := raygo.NewTaskID(job, p, w.seq)
+	id := model.NewTaskID(job, p, w.seq)
 	w.tasks = append(w.tasks, id)
 	return id
 }
@@ -206,13 +206,13 @@ func (w *chaos) submit(t *dice) {
 	}
 	if len(w.tasks) > 0 && chance(t, 10) {
 		if s := w.tasks[len(w.tasks)-1]; s.Job() == p.job {
-			e.Streams = []raygo.TaskID{s}
+			e.Streams = []model.TaskID{s}
 		}
 	}
 	e.Task = w.newID(p.job, p.id)
 	p.held[e.Task.Object(0)]++
 	if def.spec.Options.Generator {
-		p.held[e.Task.Object(raygo.StreamIndex)]++
+		p.held[e.Task.Object(model.StreamIndex)]++
 	}
 	w.do(e)
 }
@@ -235,7 +235,7 @@ func (w *chaos) busy(t *dice) *chaosWorker {
 	return k
 }
 
-func (w *chaos) someValue(t *dice, id raygo.ObjectID) msg.Value {
+func (w *chaos) someValue(t *dice, id model.ObjectID) msg.Value {
 	switch t.n(0, 9) {
 	case 0, 1:
 		return msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}
@@ -255,7 +255,7 @@ func (w *chaos) finish(t *dice) {
 }
 
 // complete ends what a worker executes with as many values as there must be.
-func (w *chaos) complete(k *chaosWorker, v msg.Value, nested []raygo.ObjectID) {
+func (w *chaos) complete(k *chaosWorker, v msg.Value, nested []model.ObjectID) {
 	x := k.queue[0]
 	var outs []msg.Outcome
 	o := &w.c.classes[x.Class].spec.Options
@@ -267,13 +267,13 @@ func (w *chaos) complete(k *chaosWorker, v msg.Value, nested []raygo.ObjectID) {
 	} else if !o.Generator && o.NumReturns == 1 {
 		outs = []msg.Outcome{{Value: v, Nested: nested}}
 	}
-	w.result(k, raygo.StatusOK, outs, 100*time.Microsecond)
+	w.result(k, model.StatusOK, outs, 100*time.Microsecond)
 }
 
 func (w *chaos) failTask(t *dice) {
 	if k := w.busy(t); k != nil {
-		status := one(t, []raygo.Status{
-			raygo.StatusFailed, raygo.StatusRetry, raygo.StatusCancelled, raygo.StatusNotStarted,
+		status := one(t, []model.Status{
+			model.StatusFailed, model.StatusRetry, model.StatusCancelled, model.StatusNotStarted,
 		})
 		w.result(k, status, []msg.Outcome{{Value: failure("boom")}}, time.Millisecond)
 	}
@@ -360,7 +360,7 @@ func (w *chaos) fetched(t *dice) {
 		if chance(t, 80) {
 			w.do(&msg.ArgsReady{Task: f.Task, Award: f.Award})
 		} else {
-			w.do(&msg.ArgsFailed{Task: f.Task, Award: f.Award, Failure: raygo.Fail(raygo.CodeObjectLost, "lost")})
+			w.do(&msg.ArgsFailed{Task: f.Task, Award: f.Award, Failure: model.Fail(model.CodeObjectLost, "lost")})
 		}
 	}
 }

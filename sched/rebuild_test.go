@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -15,12 +15,12 @@ func simWithLineage(t *testing.T) *sim {
 	return s
 }
 
-func bytesOf(task raygo.TaskID) msg.Value {
+func bytesOf(task model.TaskID) msg.Value {
 	return msg.Value{Kind: msg.Stored, Size: 9, Store: task.Object(0)}
 }
 
 // rebuild loses a task's first result and asks for it.
-func (s *sim) rebuild(task raygo.TaskID) {
+func (s *sim) rebuild(task model.TaskID) {
 	s.one(&msg.ObjectLost{Object: task.Object(0)})
 	s.want(task.Object(0))
 }
@@ -29,16 +29,16 @@ func (s *sim) rebuild(task raygo.TaskID) {
 func TestCancelLeavesARebuildAlone(t *testing.T) {
 	s := simWithLineage(t)
 	task := s.submit(s.define(opts()))
-	s.result(task, raygo.StatusOK, bytesOf(task))
+	s.result(task, model.StatusOK, bytesOf(task))
 	s.rebuild(task)
-	why := raygo.Fail(raygo.CodeCancelled, "over")
+	why := model.Fail(model.CodeCancelled, "over")
 	over := &msg.Cancel{Proc: s.driver, Calls: []msg.Span{{From: 1, To: 2}}, Why: why}
 	s.expect("tasks that the context stops", len(find[*msg.Stop](s.one(over))), 0)
 	answers := find[*msg.Cancelled](s.one(&msg.Cancel{Proc: s.driver, Request: 1, Task: task, Force: true}))
-	if len(answers) != 1 || answers[0].Outcome != raygo.CancelAlreadyDone {
+	if len(answers) != 1 || answers[0].Outcome != model.CancelAlreadyDone {
 		t.Fatalf("Cancel answers %+v", answers)
 	}
-	s.result(task, raygo.StatusOK, bytesOf(task))
+	s.result(task, model.StatusOK, bytesOf(task))
 	s.expect("the result", s.values[task.Object(0)].Kind, msg.Stored)
 }
 
@@ -47,28 +47,28 @@ func TestALongChainIsRebuiltWithoutRecursion(t *testing.T) {
 	s.nocheck = true // it would take quadratic time
 	class := s.define(opts())
 	first := s.submit(class)
-	s.result(first, raygo.StatusOK, bytesOf(first))
+	s.result(first, model.StatusOK, bytesOf(first))
 	last := first
 	for range 10_000 {
 		next := s.submit(class, deps(last))
 		s.one(&msg.ArgsReady{Task: next, Award: 1})
-		s.result(next, raygo.StatusOK, bytesOf(next))
+		s.result(next, model.StatusOK, bytesOf(next))
 		s.release(last.Object(0))
 		last = next
 	}
 	defer debug.SetMaxStack(debug.SetMaxStack(4 << 20))
 	s.rebuild(last)
-	s.expect("the first of the chain", s.state(first), raygo.Running)
+	s.expect("the first of the chain", s.state(first), model.Running)
 }
 
 func TestAStreamStaysCompleteWhileAnItemIsRebuilt(t *testing.T) {
 	s := simWithLineage(t)
-	task := s.submit(s.define(opts(func(o *raygo.Options) { o.Generator = true })))
+	task := s.submit(s.define(opts(func(o *model.Options) { o.Generator = true })))
 	e := s.exec(task)
 	s.one(&msg.Yield{Worker: e.Worker, Task: task, Award: e.Award, Outcome: msg.Outcome{Value: bytesOf(task)}})
-	s.result(task, raygo.StatusOK)
+	s.result(task, model.StatusOK)
 	s.rebuild(task)
-	completed := task.Object(raygo.CompletedIndex)
+	completed := task.Object(model.CompletedIndex)
 	s.borrow(completed)
 	s.want(completed)
 	s.expect("the stream's end", s.values[completed].Kind, msg.Inline)
@@ -79,6 +79,6 @@ func TestAResultCannotNameAnothersBytes(t *testing.T) {
 	s := newSim(t, 4)
 	class := s.define(opts())
 	other, forged := s.submit(class), s.submit(class)
-	s.result(forged, raygo.StatusOK, bytesOf(other))
-	s.failed(forged.Object(0), raygo.CodeRefused)
+	s.result(forged, model.StatusOK, bytesOf(other))
+	s.failed(forged.Object(0), model.CodeRefused)
 }

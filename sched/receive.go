@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/job"
@@ -36,7 +36,7 @@ func (p *peer) receive(message msg.Message) {
 }
 
 // itsJob finds a job that the other peer owns; nil if there is none.
-func (p *peer) itsJob(id raygo.JobID) *jobHere {
+func (p *peer) itsJob(id model.JobID) *jobHere {
 	if j := p.c.jobs[id]; j != nil && j.owner == p {
 		return j
 	}
@@ -121,7 +121,7 @@ func (p *peer) assign(m *msg.Assign) {
 		}
 	default:
 		for i := range m.Tasks {
-			p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
+			p.report(msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: model.StatusNotStarted})
 		}
 	}
 }

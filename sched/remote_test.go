@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -35,16 +35,16 @@ func callsInTurn(t *testing.T, others int, cpus ...float64) time.Duration {
 				s.finish(e, inline("done"))
 				return
 			}
-			id := raygo.NewTaskID(owner.job, proc, n)
+			id := model.NewTaskID(owner.job, proc, n)
 			s.step(&msg.Submit{Task: id, Class: child, Proc: proc, Parent: e.Task})
-			s.await(e, []raygo.ObjectID{id.Object(0)}, func() { call(n + 1) })
+			s.await(e, []model.ObjectID{id.Object(0)}, func() { call(n + 1) })
 		}
 		call(1)
 	}
 	id := owner.submit(owner.define("parent", &kind{do: parent}, opts()))
 	owner.calls(owner.define("other", &kind{run: 100 * time.Millisecond}, opts()), others)
 	tw.run(time.Minute)
-	owner.all([]raygo.ObjectID{id})
+	owner.all([]model.ObjectID{id})
 	return took
 }
 
@@ -64,7 +64,7 @@ func TestPendingTimeoutHoldsForATaskThatWasSentAhead(t *testing.T) {
 		tw := newCluster(t, 1, ownersCPUs)
 		tw.add("x", 1-ownersCPUs, nil)
 		a := tw.sites[0].start()
-		o := opts(func(o *raygo.Options) { o.PendingTimeout = limit })
+		o := opts(func(o *model.Options) { o.PendingTimeout = limit })
 		cl := a.define("f", &kind{run: 100 * time.Microsecond}, o)
 		short := a.burst(cl, 20)
 		tw.run(50 * time.Millisecond)
@@ -74,7 +74,7 @@ func TestPendingTimeoutHoldsForATaskThatWasSentAhead(t *testing.T) {
 		ids := a.burst(cl, 3)
 		tw.run(limit * 3 / 2)
 		for _, id := range ids[1:] {
-			if v := a.values[id]; v.Code != raygo.CodePendingTimeout {
+			if v := a.values[id]; v.Code != model.CodePendingTimeout {
 				t.Errorf("sent ahead %s: after %s the value is %+v", name, limit*3/2, v)
 			}
 		}
@@ -86,7 +86,7 @@ func TestPendingTimeoutEndsWhileATaskIsAtAnotherPeer(t *testing.T) {
 	tw := newCluster(t, 1, 0)
 	tw.add("x", 1, nil)
 	a := tw.sites[0].start()
-	o := opts(func(o *raygo.Options) { o.PendingTimeout = 4 * time.Millisecond })
+	o := opts(func(o *model.Options) { o.PendingTimeout = 4 * time.Millisecond })
 	cl := a.define("f", &kind{run: 100 * time.Microsecond}, o)
 	a.burst(cl, 10)
 	tw.run(50 * time.Millisecond)
@@ -95,7 +95,7 @@ func TestPendingTimeoutEndsWhileATaskIsAtAnotherPeer(t *testing.T) {
 	ids := a.burst(cl, 3)
 	tw.run(time.Second)
 	for _, id := range ids[1:] {
-		if v := a.values[id]; v.Code != raygo.CodePendingTimeout {
+		if v := a.values[id]; v.Code != model.CodePendingTimeout {
 			t.Errorf("the value is %+v", v)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -48,7 +48,7 @@ func TestAReportWhoseJobEndsInTheSameStepIsDropped(t *testing.T) {
 
 func TestTheEndOfAJobSaysWhatAQueuedTaskWasWaitingFor(t *testing.T) {
 	k := newTalk(t)
-	id := k.driver.submit(k.owner.define("wide", hanging, opts(func(o *raygo.Options) { o.GPU = raygo.Unit })))
+	id := k.driver.submit(k.owner.define("wide", hanging, opts(func(o *model.Options) { o.GPU = model.Unit })))
 	k.run(time.Second)
 	why := ""
 	k.onEnd = func(_ *site, e *msg.Ended) {

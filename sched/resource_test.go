@@ -7,37 +7,37 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviours 60, 61, 62, 63, 66, 72, 242
 func TestConcurrency(t *testing.T) {
-	custom := func(n string, v float64) func(*raygo.Options) {
-		return func(o *raygo.Options) { o.CPU = 0; o.Custom = map[string]raygo.Quantity{n: q(v)} }
+	custom := func(n string, v float64) func(*model.Options) {
+		return func(o *model.Options) { o.CPU = 0; o.Custom = map[string]model.Quantity{n: q(v)} }
 	}
 	for name, tt := range map[string]struct {
-		set  func(*raygo.Options)
+		set  func(*model.Options)
 		want int
 	}{
-		"2 CPUs of 4": {func(o *raygo.Options) { o.CPU = q(2) }, 2},
-		"no CPU":      {func(o *raygo.Options) { o.CPU = 0 }, 30},
-		"half":        {func(o *raygo.Options) { o.CPU = q(0.5) }, 8},
-		"0.3":         {func(o *raygo.Options) { o.CPU = q(0.3) }, 13},
-		"memory":      {func(o *raygo.Options) { o.CPU, o.Memory = 0, 400<<20 }, 2},
+		"2 CPUs of 4": {func(o *model.Options) { o.CPU = q(2) }, 2},
+		"no CPU":      {func(o *model.Options) { o.CPU = 0 }, 30},
+		"half":        {func(o *model.Options) { o.CPU = q(0.5) }, 8},
+		"0.3":         {func(o *model.Options) { o.CPU = q(0.3) }, 13},
+		"memory":      {func(o *model.Options) { o.CPU, o.Memory = 0, 400<<20 }, 2},
 		"custom":      {custom("x", 0.4), 2},
 		"absent":      {custom("y", 1), 0},
 		"the scarcest": {
-			func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"x": q(0.3)}; o.Memory = 1 << 20 }, 3,
+			func(o *model.Options) { o.Custom = map[string]model.Quantity{"x": q(0.3)}; o.Memory = 1 << 20 }, 3,
 		},
-		"whole GPUs":        {func(o *raygo.Options) { o.CPU, o.GPU = 0, q(2) }, 1},
-		"thirds of GPUs":    {func(o *raygo.Options) { o.CPU, o.GPU = 0, q(0.3) }, 9},
-		"a GPU and a half":  {func(o *raygo.Options) { o.GPU = q(1.5) }, 0},
-		"smallest of a GPU": {func(o *raygo.Options) { o.CPU, o.GPU = 0, 1 }, 30},
+		"whole GPUs":        {func(o *model.Options) { o.CPU, o.GPU = 0, q(2) }, 1},
+		"thirds of GPUs":    {func(o *model.Options) { o.CPU, o.GPU = 0, q(0.3) }, 9},
+		"a GPU and a half":  {func(o *model.Options) { o.GPU = q(1.5) }, 0},
+		"smallest of a GPU": {func(o *model.Options) { o.CPU, o.GPU = 0, 1 }, 30},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 4, func(c *Config) {
-				c.Resources.GPUIDs, c.Resources.Custom = []string{"a", "b", "c"}, map[string]raygo.Quantity{"x": q(1)}
+				c.Resources.GPUIDs, c.Resources.Custom = []string{"a", "b", "c"}, map[string]model.Quantity{"x": q(1)}
 			})
 			cl := s.define(opts(tt.set))
 			for range 30 {
@@ -45,8 +45,8 @@ func TestConcurrency(t *testing.T) {
 			}
 			s.expect("at once", len(s.running), tt.want)
 			for range 30 {
-				running := slices.DeleteFunc(slices.Clone(s.order), func(id raygo.TaskID) bool {
-					return s.state(id) != raygo.Running // It has ended, or waits on its worker.
+				running := slices.DeleteFunc(slices.Clone(s.order), func(id model.TaskID) bool {
+					return s.state(id) != model.Running // It has ended, or waits on its worker.
 				})
 				if len(running) > tt.want {
 					t.Fatalf("%d at once, want at most %d", len(running), tt.want)
@@ -65,22 +65,22 @@ func TestConcurrency(t *testing.T) {
 // behaviour 65 (the core's side): refused at once, not waiting for ever
 func TestGPUFractionAboveOne(t *testing.T) {
 	s := newSim(t, 4, func(c *Config) { c.Resources.GPUIDs = []string{"a", "b", "c"} })
-	s.failed(s.submit(s.define(opts(func(o *raygo.Options) { o.GPU = q(1.5) }))).Object(0), raygo.CodeUnschedulable)
+	s.failed(s.submit(s.define(opts(func(o *model.Options) { o.GPU = q(1.5) }))).Object(0), model.CodeUnschedulable)
 }
 
 // GPU sets: workers see those they hold, fractions fill one GPU first.
 func TestGPUSets(t *testing.T) {
 	s := newSim(t, 8, func(c *Config) { c.Resources.GPUIDs = []string{"a", "b"} })
-	third := s.define(opts(func(o *raygo.Options) { o.GPU = q(0.5) }))
+	third := s.define(opts(func(o *model.Options) { o.GPU = q(0.5) }))
 	s.take()
 	a, b := s.submit(third), s.submit(third)
-	whole := s.submit(s.define(opts(func(o *raygo.Options) { o.GPU = q(1) })))
+	whole := s.submit(s.define(opts(func(o *model.Options) { o.GPU = q(1) })))
 	var got []string
 	for _, e := range find[*msg.StartWorker](s.all) {
 		got = append(got, strings.Join(e.GPUs, ","))
 	}
 	s.expect("sets", got, []string{"a", "a", "b"})
-	for _, id := range []raygo.TaskID{a, b, whole} {
+	for _, id := range []model.TaskID{a, b, whole} {
 		s.ok(id, "v")
 	}
 	s.free()
@@ -89,15 +89,15 @@ func TestGPUSets(t *testing.T) {
 // behaviours 54, 62, 71, 73: sums stay exact over many tasks of odd sizes
 func TestExactSums(t *testing.T) {
 	s := newSim(t, 3, func(c *Config) {
-		c.Resources.GPUIDs, c.Resources.Custom = []string{"a", "b"}, map[string]raygo.Quantity{"x": q(1)}
+		c.Resources.GPUIDs, c.Resources.Custom = []string{"a", "b"}, map[string]model.Quantity{"x": q(1)}
 	})
 	rng := rand.New(rand.NewPCG(1, 2))
 	var cls []msg.ClassID
 	for range 12 {
-		o := opts(func(o *raygo.Options) {
-			o.CPU, o.GPU, o.Memory = raygo.Quantity(rng.IntN(20000)), raygo.Quantity(rng.IntN(10000)),
+		o := opts(func(o *model.Options) {
+			o.CPU, o.GPU, o.Memory = model.Quantity(rng.IntN(20000)), model.Quantity(rng.IntN(10000)),
 				int64(rng.IntN(1<<29))
-			o.Custom = map[string]raygo.Quantity{"x": raygo.Quantity(rng.IntN(9999))}
+			o.Custom = map[string]model.Quantity{"x": model.Quantity(rng.IntN(9999))}
 		})
 		cls = append(cls, s.define(o))
 	}
@@ -134,7 +134,7 @@ func TestExactSums(t *testing.T) {
 // equal ones share
 func TestNoStarvation(t *testing.T) {
 	s := newSim(t, 4)
-	small, big := s.define(opts()), s.define(opts(func(o *raygo.Options) { o.CPU = q(4) }))
+	small, big := s.define(opts()), s.define(opts(func(o *model.Options) { o.CPU = q(4) }))
 	for range 4 {
 		s.submit(small)
 	}
@@ -169,8 +169,8 @@ func TestTurns(t *testing.T) {
 	for range 5 {
 		cls = append(cls, s.define(opts()))
 	}
-	high := s.define(opts(func(o *raygo.Options) { o.Priority = 1 }))
-	of := map[raygo.TaskID]msg.ClassID{}
+	high := s.define(opts(func(o *model.Options) { o.Priority = 1 }))
+	of := map[model.TaskID]msg.ClassID{}
 	for range 400 {
 		for _, cl := range cls {
 			of[s.submit(cl)] = cl

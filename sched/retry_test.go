@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // runs plays attempts until the task is settled and counts them.
-func (s *sim) runs(id raygo.TaskID, end func(e *msg.Execute)) int {
+func (s *sim) runs(id model.TaskID, end func(e *msg.Execute)) int {
 	n := 0
 	for ; n < 50; n++ {
 		if s.running[id] == nil {
@@ -33,66 +33,66 @@ func (s *sim) runs(id raygo.TaskID, end func(e *msg.Execute)) int {
 // behaviours 102, 103, 104, 106: how often a task runs. What the list of names
 // says of a failure is the worker's doing: it answers StatusRetry or not.
 func TestAttempts(t *testing.T) {
-	retry := func(n int) func(*raygo.Options) {
-		return func(o *raygo.Options) { o.MaxRetries = n; o.RetryExceptions = true }
+	retry := func(n int) func(*model.Options) {
+		return func(o *model.Options) { o.MaxRetries = n; o.RetryExceptions = true }
 	}
 	for name, tt := range map[string]struct {
 		max  int
 		end  func(*sim) func(*msg.Execute)
 		want int
-		code raygo.Code
+		code model.Code
 	}{
 		"fails, no retry": {
 			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.fail(e.Task, "boom") } },
-			1, raygo.CodeApp,
+			1, model.CodeApp,
 		},
 		"fails, retry": {3, func(s *sim) func(*msg.Execute) {
-			return func(e *msg.Execute) { s.result(e.Task, raygo.StatusRetry, failure("boom")) }
-		}, 4, raygo.CodeApp},
+			return func(e *msg.Execute) { s.result(e.Task, model.StatusRetry, failure("boom")) }
+		}, 4, model.CodeApp},
 		"fails, retry 0": {0, func(s *sim) func(*msg.Execute) {
-			return func(e *msg.Execute) { s.result(e.Task, raygo.StatusRetry, failure("boom")) }
-		}, 1, raygo.CodeApp},
+			return func(e *msg.Execute) { s.result(e.Task, model.StatusRetry, failure("boom")) }
+		}, 1, model.CodeApp},
 		"crashes": {
 			2, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } }, 3,
-			raygo.CodeWorkerCrashed,
+			model.CodeWorkerCrashed,
 		},
 		"crashes, 0": {
 			0, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } }, 1,
-			raygo.CodeWorkerCrashed,
+			model.CodeWorkerCrashed,
 		},
 		"crashes, without end": {
 			-1, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.crash(e.Worker, "signal 9") } },
-			50, raygo.CodeNone,
+			50, model.CodeNone,
 		},
 		"says nothing": {
-			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.result(e.Task, raygo.StatusFailed) } },
+			3, func(s *sim) func(*msg.Execute) { return func(e *msg.Execute) { s.result(e.Task, model.StatusFailed) } },
 			1,
-			raygo.CodeWorkerCrashed,
+			model.CodeWorkerCrashed,
 		},
 		"fails with a value": {
 			3, func(s *sim) func(*msg.Execute) {
-				return func(e *msg.Execute) { s.result(e.Task, raygo.StatusFailed, inline("v")) }
+				return func(e *msg.Execute) { s.result(e.Task, model.StatusFailed, inline("v")) }
 			},
-			1, raygo.CodeRefused,
+			1, model.CodeRefused,
 		},
 		"memory, retriable": {
 			1, func(s *sim) func(*msg.Execute) {
 				return func(*msg.Execute) { s.one(&msg.KillForMemory{Reason: "95 %"}) }
 			}, 16,
-			raygo.CodeOutOfMemory,
+			model.CodeOutOfMemory,
 		},
 		"memory, not": {
 			0, func(s *sim) func(*msg.Execute) {
 				return func(*msg.Execute) { s.one(&msg.KillForMemory{Reason: "95 %"}) }
 			}, 1,
-			raygo.CodeOutOfMemory,
+			model.CodeOutOfMemory,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 1)
 			a := s.submit(s.define(opts(retry(tt.max))))
 			s.expect("runs", s.runs(a, tt.end(s)), tt.want)
-			if tt.code != raygo.CodeNone {
+			if tt.code != model.CodeNone {
 				s.failed(a.Object(0), tt.code)
 				s.expect("rows", len(s.ended), tt.want)
 				s.free()
@@ -104,19 +104,19 @@ func TestAttempts(t *testing.T) {
 // behaviours 103, 214: crash once, then succeed; each attempt has its row
 func TestCrashOnce(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxRetries = 1 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxRetries = 1 }))
 	a := s.submit(cl)
 	s.crash(s.exec(a).Worker, "exit code 0") // behaviour 23: also a crash
 	s.ok(a, "v")
 	s.value(a.Object(0), "v")
-	s.expect("rows", []raygo.TaskState{s.ended[0].State, s.ended[1].State},
-		[]raygo.TaskState{raygo.Failed, raygo.Finished})
+	s.expect("rows", []model.TaskState{s.ended[0].State, s.ended[1].State},
+		[]model.TaskState{model.Failed, model.Finished})
 	s.expect("message", s.ended[0].Failure.Failure.Message, "its worker process 101 ended: exit code 0")
 	s.expect("final", []bool{s.ended[0].Final, s.ended[1].Final}, []bool{false, true})
 	b := s.submit(cl)
 	s.crash(s.exec(b).Worker, "exit code 1")
 	s.crash(s.exec(b).Worker, "exit code 1")
-	v := s.failed(b.Object(0), raygo.CodeWorkerCrashed)
+	v := s.failed(b.Object(0), model.CodeWorkerCrashed)
 	s.expect("after the last attempt", v.Failure.Message, "after 2 attempts: its worker process 103 ended: exit code 1")
 	s.free()
 }
@@ -125,7 +125,7 @@ func TestCrashOnce(t *testing.T) {
 // grows
 func TestMemoryBudget(t *testing.T) {
 	s := newSim(t, 1)
-	a := s.submit(s.define(opts(func(o *raygo.Options) { o.MaxRetries = 1 })))
+	a := s.submit(s.define(opts(func(o *model.Options) { o.MaxRetries = 1 })))
 	var waits []time.Duration
 	for range 5 {
 		begin := s.now
@@ -150,13 +150,13 @@ func TestMemoryBudget(t *testing.T) {
 // behaviours 165, 166, 167, 169, 170: who is killed for memory
 func TestMemoryVictim(t *testing.T) {
 	s := newSim(t, 3)
-	retriable, not := s.define(opts()), s.define(opts(func(o *raygo.Options) { o.MaxRetries = 0 }))
+	retriable, not := s.define(opts()), s.define(opts(func(o *model.Options) { o.MaxRetries = 0 }))
 	old := s.submit(retriable)
 	s.tick(time.Second)
 	newer := s.submit(retriable)
 	s.tick(time.Second)
 	newest := s.submit(not)
-	kill := func() raygo.TaskID {
+	kill := func() model.TaskID {
 		s.one(&msg.KillForMemory{Reason: "95 %"})
 		kills := find[*msg.OOMKill](s.all)
 		return kills[len(kills)-1].Task
@@ -166,8 +166,8 @@ func TestMemoryVictim(t *testing.T) {
 	s.ok(newer, "v")
 	s.expect("victim", kill(), old)
 	s.expect("victim", kill(), newest)
-	s.failed(newest.Object(0), raygo.CodeOutOfMemory)
-	s.expect("nobody", kill(), raygo.TaskID{})
+	s.failed(newest.Object(0), model.CodeOutOfMemory)
+	s.expect("nobody", kill(), model.TaskID{})
 	s.tick(time.Minute)
 	s.ok(old, "v")
 	s.free()
@@ -199,9 +199,9 @@ func TestMemoryVictimTakesMostBeyondWhatItAskedFor(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSim(t, 8, func(c *Config) { c.Resources.Memory = 8 << 30 })
-			used, ids := map[msg.WorkerID]int64{}, []raygo.TaskID{}
+			used, ids := map[msg.WorkerID]int64{}, []model.TaskID{}
 			for _, r := range tt.runs {
-				id := s.submit(s.define(opts(func(o *raygo.Options) {
+				id := s.submit(s.define(opts(func(o *model.Options) {
 					o.Memory = r.asked * mib
 					if r.once {
 						o.MaxRetries = 0
@@ -232,21 +232,21 @@ func TestLowMemoryTakesIdleWorkersFirst(t *testing.T) {
 // Timeout: the worker ends a task itself; one that ignores it is killed.
 func TestTimeout(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.Timeout = 5 * time.Second }))
+	cl := s.define(opts(func(o *model.Options) { o.Timeout = 5 * time.Second }))
 	id := s.put(stored)
-	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
+	a := s.submit(cl, func(e *msg.Submit) { e.Deps = []model.ObjectID{id} })
 	s.tick(20 * time.Second) // bringing arguments does not count
 	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.tick(5 * time.Second)
 	s.exec(a)
 	s.tick(2 * time.Second)
-	s.failed(a.Object(0), raygo.CodeTaskTimeout)
+	s.failed(a.Object(0), model.CodeTaskTimeout)
 	s.expect("rows", len(s.ended), 1)
 	b := s.submit(cl)
 	s.ok(b, "v")
 	s.tick(time.Minute)
 	s.value(b.Object(0), "v")
-	again := s.define(opts(func(o *raygo.Options) {
+	again := s.define(opts(func(o *model.Options) {
 		o.Timeout = time.Second
 		o.RetryExceptions = true
 		o.MaxRetries = 2
@@ -263,7 +263,7 @@ func TestWorkersAreHeldToOneAmount(t *testing.T) {
 		s := newSim(t, 1, func(c *Config) { c.HoldMemory = hold })
 		workers := map[msg.WorkerID]bool{}
 		for _, memory := range []int64{0, 1 << 20, 2 << 20, 1 << 20, 0} {
-			id := s.submit(s.define(opts(func(o *raygo.Options) { o.Memory = memory })))
+			id := s.submit(s.define(opts(func(o *model.Options) { o.Memory = memory })))
 			w := s.exec(id).Worker
 			workers[w] = true
 			for _, e := range find[*msg.StartWorker](s.all) {
@@ -285,12 +285,12 @@ func TestWorkersAreHeldToOneAmount(t *testing.T) {
 func TestTheLongestTimeouts(t *testing.T) {
 	tw := newCluster(t, 1, 1)
 	s := tw.sites[0].start()
-	class := s.define("f", &kind{run: time.Minute}, opts(func(o *raygo.Options) {
+	class := s.define("f", &kind{run: time.Minute}, opts(func(o *model.Options) {
 		o.Timeout, o.PendingTimeout = math.MaxInt64, math.MaxInt64
 	}))
 	runs, waits := s.submit(class), s.submit(class)
 	tw.run(time.Hour)
-	for _, id := range []raygo.ObjectID{runs, waits} {
+	for _, id := range []model.ObjectID{runs, waits} {
 		if v := s.values[id]; v.Kind != msg.Inline {
 			t.Errorf("a task with no real limit ended as %+v", v)
 		}
@@ -302,15 +302,15 @@ func TestTimeoutsOnOneWorker(t *testing.T) {
 	for _, earlier := range []time.Duration{time.Second, time.Hour} {
 		tw := newCluster(t, 1, 1)
 		s := tw.sites[0].start()
-		s.submit(s.define("f", &kind{run: time.Millisecond}, opts(func(o *raygo.Options) { o.Timeout = earlier })))
+		s.submit(s.define("f", &kind{run: time.Millisecond}, opts(func(o *model.Options) { o.Timeout = earlier })))
 		tw.run(time.Second)
-		id := s.submit(s.define("g", &kind{run: time.Hour}, opts(func(o *raygo.Options) { o.Timeout = time.Minute })))
+		id := s.submit(s.define("g", &kind{run: time.Hour}, opts(func(o *model.Options) { o.Timeout = time.Minute })))
 		tw.run(time.Minute)
 		if s.values[id].Kind != msg.None {
 			t.Fatalf("after one of %s it ended early", earlier)
 		}
 		tw.run(2 * time.Second)
-		if s.values[id].Code != raygo.CodeTaskTimeout {
+		if s.values[id].Code != model.CodeTaskTimeout {
 			t.Fatalf("after one of %s: %+v", earlier, s.values[id])
 		}
 	}
@@ -321,9 +321,9 @@ func TestAFailedTaskLeavesTheSlotOfItsOnlyPeerToOneThatWaits(t *testing.T) {
 	for cause, fail := range map[string]func(*site, *msg.Execute){
 		"a crash": func(s *site, e *msg.Execute) { s.step(&msg.WorkerGone{Worker: e.Worker, Reason: "exit 1"}) },
 		"an error": func(s *site, e *msg.Execute) {
-			failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "there is no table yet"))}
+			failure := msg.Outcome{Value: msg.Fail(model.Fail(model.CodeApp, "there is no table yet"))}
 			s.over(&msg.Result{
-				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusRetry,
+				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: model.StatusRetry,
 				Outcomes: []msg.Outcome{failure},
 			})
 		},
@@ -331,8 +331,8 @@ func TestAFailedTaskLeavesTheSlotOfItsOnlyPeerToOneThatWaits(t *testing.T) {
 		for at, where := range []string{"at the owner", "elsewhere"} {
 			tw := newCluster(t, 2, 1)
 			owner, host := tw.sites[0].start(), tw.sites[at]
-			submitAt := func(s *site) raygo.TaskID {
-				o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: s.id}))
+			submitAt := func(s *site) model.TaskID {
+				o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: s.id}))
 				return owner.submit(owner.define("only at "+s.id, &kind{run: time.Hour}, o)).Task()
 			}
 			query := submitAt(host)

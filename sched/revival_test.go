@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -15,24 +15,24 @@ import (
 type endedMaker struct {
 	*cluster
 	owner   *site
-	actor   raygo.TaskID
-	results []raygo.ObjectID
+	actor   model.TaskID
+	results []model.ObjectID
 }
 
-func newEndedMaker(t *testing.T, options raygo.ActorOptions) *endedMaker {
+func newEndedMaker(t *testing.T, options model.ActorOptions) *endedMaker {
 	m := &endedMaker{cluster: newCluster(t, 3, 1)}
 	a, maker := m.sites[0].start(), m.sites[1]
 	m.owner = a
 
 	life := actorOpts(-1, options)
-	life.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: maker.id, Soft: true}
+	life.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: maker.id, Soft: true}
 	argument := a.submit(a.define("argument", &kind{big: 1 << 20}, opts(strategy(life.Strategy))))
 	m.actor = a.submit(a.define("new", idleActor, life), argument).Task()
 	produce := a.define("produce", &kind{run: time.Millisecond, big: 1 << 20}, methodOpts(-1))
 	for range 2 {
 		a.seq++
-		call := raygo.NewTaskID(a.job, a.driver, a.seq)
-		a.step(&msg.Submit{Task: call, Class: produce, Proc: a.driver, Nested: []raygo.ObjectID{handleOf(m.actor)}})
+		call := model.NewTaskID(a.job, a.driver, a.seq)
+		a.step(&msg.Submit{Task: call, Class: produce, Proc: a.driver, Nested: []model.ObjectID{handleOf(m.actor)}})
 		m.results = append(m.results, call.Object(0))
 	}
 	m.release(argument, m.actor.Object(0), handleOf(m.actor))
@@ -43,7 +43,7 @@ func newEndedMaker(t *testing.T, options raygo.ActorOptions) *endedMaker {
 	return m
 }
 
-func (m *endedMaker) release(ids ...raygo.ObjectID) {
+func (m *endedMaker) release(ids ...model.ObjectID) {
 	m.owner.step(&msg.Release{Proc: m.owner.driver, Objects: ids})
 }
 
@@ -61,17 +61,17 @@ func (m *endedMaker) expectEnded() {
 
 // The second result is wanted while the revived actor starts, while it works, while it ends, and afterwards.
 func TestAnEndedActorStartsAgainForLostResults(t *testing.T) {
-	pauses := []time.Duration{time.Second, 2 * raygo.ActorShutdown}
+	pauses := []time.Duration{time.Second, 2 * model.ActorShutdown}
 	for pause := time.Duration(0); pause < 10*time.Millisecond; pause += 500 * time.Microsecond {
 		pauses = append(pauses, pause)
 	}
 	for _, pause := range pauses {
 		t.Run(fmt.Sprint(pause), func(t *testing.T) {
-			m := newEndedMaker(t, raygo.ActorOptions{Revives: true})
+			m := newEndedMaker(t, model.ActorOptions{Revives: true})
 			m.owner.want(m.results[0])
 			m.run(pause)
 			m.owner.want(m.results[1])
-			m.run(4 * raygo.ActorShutdown)
+			m.run(4 * model.ActorShutdown)
 			m.owner.all(m.results)
 			m.expectEnded()
 			m.release(m.results...)
@@ -84,7 +84,7 @@ func TestAnEndedActorStartsAgainForLostResults(t *testing.T) {
 }
 
 func TestOtherEndedActorsStayDead(t *testing.T) {
-	for _, options := range []raygo.ActorOptions{{}, {Revives: true, Name: "maker"}} {
+	for _, options := range []model.ActorOptions{{}, {Revives: true, Name: "maker"}} {
 		m := newEndedMaker(t, options)
 		m.owner.want(m.results[0])
 		m.run(time.Minute)

@@ -6,21 +6,21 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/failover"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // startScript begins a detached job at site 0, whose script runs at the given site.
-func startScript(t *testing.T, at int) (tw *cluster, script raygo.TaskID) {
+func startScript(t *testing.T, at int) (tw *cluster, script model.TaskID) {
 	return startScriptAmong(t, 4, at)
 }
 
-func startScriptAmong(t *testing.T, sites, at int) (tw *cluster, script raygo.TaskID) {
+func startScriptAmong(t *testing.T, sites, at int) (tw *cluster, script model.TaskID) {
 	tw = newCluster(t, sites, 2)
 	owner := tw.sites[0].startDetached()
-	o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[at].id, Soft: true}))
+	o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: tw.sites[at].id, Soft: true}))
 	o.Name = ipc.ScriptName
 	script = owner.submit(owner.define("script", &kind{run: time.Hour}, o)).Task()
 	tw.run(time.Second)
@@ -28,7 +28,7 @@ func startScriptAmong(t *testing.T, sites, at int) (tw *cluster, script raygo.Ta
 }
 
 // askForJob has the site ask for a job once a second for some time, as its node does while the script runs.
-func (s *site) askForJob(id raygo.JobID, seconds int) {
+func (s *site) askForJob(id model.JobID, seconds int) {
 	for i := range seconds {
 		s.tw.after(time.Duration(i)*time.Second, func() { s.step(&msg.ScriptRuns{Job: id}) })
 	}
@@ -51,14 +51,14 @@ func TestThePeerOfAScriptGetsItsJob(t *testing.T) {
 }
 
 func TestAJobStaysAwayFromAScriptThatIsAboutToEnd(t *testing.T) {
-	for name, prepare := range map[string]func(tw *cluster, script raygo.TaskID){
-		"its peer drains": func(tw *cluster, _ raygo.TaskID) {
+	for name, prepare := range map[string]func(tw *cluster, script model.TaskID){
+		"its peer drains": func(tw *cluster, _ model.TaskID) {
 			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Leaving: true})
 		},
-		"its peer is transient": func(tw *cluster, _ raygo.TaskID) {
+		"its peer is transient": func(tw *cluster, _ model.TaskID) {
 			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Transient: true})
 		},
-		"it is cancelled": func(tw *cluster, script raygo.TaskID) {
+		"it is cancelled": func(tw *cluster, script model.TaskID) {
 			tw.sites[0].step(&msg.Cancel{Task: script, Request: 1})
 		},
 	} {
@@ -163,7 +163,7 @@ func TestAScriptStartsAgainOnlyWhenTheLogHasItsLastEnd(t *testing.T) {
 }
 
 // mayRunScript reports whether the lease of a job's script holds at a site, as its node would decide.
-func (s *site) mayRunScript(id raygo.JobID) bool {
+func (s *site) mayRunScript(id model.JobID) bool {
 	if s.dead || !s.c.HasScript(id) {
 		return false
 	}
@@ -172,7 +172,7 @@ func (s *site) mayRunScript(id raygo.JobID) bool {
 }
 
 // runScript lets time pass until the script's first copy must stop or up to a limit, and returns how long that took.
-func (s *site) runScript(script raygo.TaskID, limit time.Duration) time.Duration {
+func (s *site) runScript(script model.TaskID, limit time.Duration) time.Duration {
 	tw := s.tw
 	tw.t.Helper()
 	began := tw.now

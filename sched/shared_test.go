@@ -5,16 +5,16 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func strategy(s raygo.Strategy) func(*raygo.Options) {
-	return func(o *raygo.Options) { o.Strategy = s }
+func strategy(s model.Strategy) func(*model.Options) {
+	return func(o *model.Options) { o.Strategy = s }
 }
 
 // all fails the test unless every object has a value.
-func (s *site) all(ids []raygo.ObjectID) {
+func (s *site) all(ids []model.ObjectID) {
 	s.tw.t.Helper()
 	for i, id := range ids {
 		if v := s.values[id]; v.Kind != msg.Inline && v.Kind != msg.Stored {
@@ -28,7 +28,7 @@ func TestTwoPeersShare(t *testing.T) {
 	tw := newCluster(t, 2, 4)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 8 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -45,7 +45,7 @@ func TestThreePeersShare(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 20 * time.Millisecond}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 1000 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -66,8 +66,8 @@ func TestSpread(t *testing.T) {
 		tw := newCluster(t, n, 2)
 		a := tw.sites[0].start()
 		cl := a.define("f", &kind{run: 50 * time.Millisecond},
-			opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-		var ids []raygo.ObjectID
+			opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+		var ids []model.ObjectID
 		for range 10 * n {
 			ids = append(ids, a.submit(cl))
 		}
@@ -86,8 +86,8 @@ func TestSpread(t *testing.T) {
 func TestPack(t *testing.T) {
 	tw := newCluster(t, 4, 4)
 	a := tw.sites[0].start()
-	cl := a.define("f", &kind{run: time.Second}, opts(strategy(raygo.Strategy{Kind: raygo.StrategyPack})))
-	var ids []raygo.ObjectID
+	cl := a.define("f", &kind{run: time.Second}, opts(strategy(model.Strategy{Kind: model.StrategyPack})))
+	var ids []model.ObjectID
 	for range 8 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -109,13 +109,13 @@ func TestArgumentDrawsTask(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	make := a.define("make", &kind{run: 10 * time.Millisecond, big: 64 << 20},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id})))
 	use := a.define("use", &kind{run: 10 * time.Millisecond}, opts())
 	x := a.submit(make)
 	tw.run(time.Second)
 	y := a.submit(use, x)
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{x, y})
+	a.all([]model.ObjectID{x, y})
 	if tw.where[y.Task()] != b {
 		d, _ := a.c.Explain(y.Task())
 		t.Fatalf("the task ran on %s: %+v", tw.where[y.Task()].id, d)
@@ -127,8 +127,8 @@ func TestHardAffinity(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 50 * time.Millisecond},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
-	var ids []raygo.ObjectID
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id})))
+	var ids []model.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -139,13 +139,13 @@ func TestHardAffinity(t *testing.T) {
 	}
 	t.Log(tw.sent)
 	long := a.define("long", &kind{run: time.Hour},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id})))
+		opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id})))
 	x, y := a.submit(long), a.submit(long)
 	tw.run(time.Second)
 	tw.kill(b)
 	tw.run(10 * time.Second)
-	for _, id := range []raygo.ObjectID{x, y} {
-		if v := a.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeUnschedulable {
+	for _, id := range []model.ObjectID{x, y} {
+		if v := a.values[id]; v.Kind != msg.Failed || v.Code != model.CodeUnschedulable {
 			t.Fatalf("with its peer dead: %+v", v)
 		}
 	}
@@ -155,12 +155,12 @@ func TestHardAffinityToAPeerThatIsTooSmallFails(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	a := tw.sites[0].start()
 	for _, to := range tw.sites {
-		o := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: to.id}))
-		o.CPU = 2 * raygo.Unit
+		o := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: to.id}))
+		o.CPU = 2 * model.Unit
 		id := a.submit(a.define("on "+to.id, &kind{run: time.Millisecond}, o))
 		tw.run(time.Second)
 		v := a.values[id]
-		if v.Kind != msg.Failed || v.Code != raygo.CodeUnschedulable {
+		if v.Kind != msg.Failed || v.Code != model.CodeUnschedulable {
 			t.Fatalf("2 CPUs on %s, which has one: %+v", to.id, v)
 		}
 		if want := to.id + ", which has less than the 2 CPUs"; !strings.Contains(v.Failure.Message, want) {
@@ -174,7 +174,7 @@ func TestPeerDies(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 100 * time.Millisecond, big: 1 << 20}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 30 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -200,9 +200,9 @@ func TestPeerDies(t *testing.T) {
 func TestLostChain(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
-	at := opts(strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id, Soft: true}))
+	at := opts(strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id, Soft: true}))
 	cl := a.define("f", &kind{run: 10 * time.Millisecond, big: 1 << 20}, at)
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	x := a.submit(cl)
 	ids = append(ids, x)
 	for range 19 {
@@ -212,14 +212,14 @@ func TestLostChain(t *testing.T) {
 	tw.run(3 * time.Second)
 	a.all(ids)
 	for _, id := range ids[:19] { // only the last is still held: the others can go
-		a.step(&msg.Release{Proc: a.driver, Objects: []raygo.ObjectID{id}})
+		a.step(&msg.Release{Proc: a.driver, Objects: []model.ObjectID{id}})
 	}
 	tw.run(time.Second)
 	tw.kill(b)
 	tw.run(5 * time.Second)
 	a.want(x)
 	tw.run(10 * time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 	for i, id := range ids {
 		if n := tw.runs[id.Task()]; n != 2 {
 			t.Fatalf("task %d of the chain ran %d times", i, n)
@@ -231,7 +231,7 @@ func TestNothingIsLeft(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 10 * time.Millisecond, big: 1 << 20}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 50 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -278,7 +278,7 @@ func TestLabels(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
 	cl := a.define("f", &kind{run: 10 * time.Millisecond},
-		opts(strategy(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=eu"})))
+		opts(strategy(model.Strategy{Kind: model.StrategyLabels, Selector: "zone=eu"})))
 	x := a.submit(cl)
 	tw.run(time.Second)
 	if a.values[x].Kind != msg.None {
@@ -286,7 +286,7 @@ func TestLabels(t *testing.T) {
 	}
 	eu := tw.add("eu", 2, map[string]string{"zone": "eu"})
 	tw.run(time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 	if tw.where[x.Task()] != eu {
 		t.Fatal("it ran elsewhere")
 	}
@@ -297,7 +297,7 @@ func TestDrainingPeer(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 100 * time.Millisecond, big: 1 << 20}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for range 40 {
 		ids = append(ids, a.submit(cl))
 	}

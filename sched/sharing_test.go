@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func (s *site) endAfter(d time.Duration, e *msg.Execute, status raygo.Status, then func()) {
+func (s *site) endAfter(d time.Duration, e *msg.Execute, status model.Status, then func()) {
 	value := inline("v")
-	if status != raygo.StatusOK {
-		value = msg.Fail(raygo.Fail(raygo.CodeApp, "stale file handle"))
+	if status != model.StatusOK {
+		value = msg.Fail(model.Fail(model.CodeApp, "stale file handle"))
 	}
 	s.tw.after(d, func() {
 		then()
@@ -31,9 +31,9 @@ func TestASickPeerIsPausedAndNamed(t *testing.T) {
 		a, sick, failures := tw.sites[0].start(), tw.sites[index], 0
 		cl := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 			if s == sick {
-				s.endAfter(time.Millisecond, e, raygo.StatusRetry, func() { failures++ })
+				s.endAfter(time.Millisecond, e, model.StatusRetry, func() { failures++ })
 			} else {
-				s.endAfter(100*time.Millisecond, e, raygo.StatusOK, func() {})
+				s.endAfter(100*time.Millisecond, e, model.StatusOK, func() {})
 			}
 		}}, opts())
 		a.calls(cl, 20)
@@ -60,11 +60,11 @@ func TestAFunctionLimitsItsConcurrentCalls(t *testing.T) {
 		query := &kind{do: func(s *site, e *msg.Execute) {
 			running++
 			most = max(most, running)
-			s.endAfter(run, e, raygo.StatusOK, func() { running-- })
+			s.endAfter(run, e, model.StatusOK, func() { running-- })
 		}}
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		for i := range 20 { // more classes than get turns at once
-			limited := func(o *raygo.Options) { o.MaxConcurrent, o.LimitOf = 3, "query" }
+			limited := func(o *model.Options) { o.MaxConcurrent, o.LimitOf = 3, "query" }
 			ids = append(ids, a.calls(a.define(fmt.Sprint("query", i), query, opts(limited)), 6)...)
 		}
 		others := a.calls(a.define("other", &kind{run: 100 * time.Millisecond}, opts()), 36)
@@ -82,7 +82,7 @@ func TestALimitHoldsWhileAPeerIsUnreachable(t *testing.T) {
 	tw, a := crowd(t, 2, 1)
 	var at []*site
 	query := &kind{do: func(s *site, _ *msg.Execute) { at = append(at, s) }}
-	a.submit(a.define("query", query, opts(func(o *raygo.Options) { o.MaxConcurrent = 1 })))
+	a.submit(a.define("query", query, opts(func(o *model.Options) { o.MaxConcurrent = 1 })))
 	tw.run(time.Second)
 	tw.isolate(at[0], time.Hour)
 	tw.run(msg.DefaultGrace / 2)
@@ -104,7 +104,7 @@ func TestGPUsArePacked(t *testing.T) {
 	for _, s := range tw.sites[1:] {
 		a.made(s)
 	}
-	small := a.define("small", &kind{run: time.Hour}, opts(func(o *raygo.Options) { o.GPU = q(1) }))
+	small := a.define("small", &kind{run: time.Hour}, opts(func(o *model.Options) { o.GPU = q(1) }))
 	for range 4 {
 		a.submit(small)
 		tw.run(time.Second)
@@ -125,8 +125,8 @@ func TestTheNextOwnerKeepsALimit(t *testing.T) {
 	a.calls(a.define("query", &kind{do: func(s *site, e *msg.Execute) {
 		running++
 		most = max(most, running)
-		s.endAfter(5*time.Second, e, raygo.StatusOK, func() { running, ended = running-1, ended+1 })
-	}}, opts(func(o *raygo.Options) { o.MaxConcurrent = 2 })), 8)
+		s.endAfter(5*time.Second, e, model.StatusOK, func() { running, ended = running-1, ended+1 })
+	}}, opts(func(o *model.Options) { o.MaxConcurrent = 2 })), 8)
 	tw.run(time.Second)
 	tw.lose(tw.ownerOf(a.job))
 	tw.run(time.Minute)
@@ -139,11 +139,11 @@ func TestLargeRequestsGetATurnBesideShortLivedGroups(t *testing.T) {
 	for _, asGroup := range []bool{false, true} {
 		forEachOwners(t, func(t *testing.T, machine, sweep, large *site) {
 			tw := machine.tw
-			var id raygo.TaskID
-			trials := map[raygo.TaskID]int{} // the steps for which each has been reserved
+			var id model.TaskID
+			trials := map[model.TaskID]int{} // the steps for which each has been reserved
 			for step := range 300 {
 				if len(trials) < 8 && step%4 == 0 {
-					trials[sweep.reserve(raygo.GroupPack, 1, 1)] = 0
+					trials[sweep.reserve(model.GroupPack, 1, 1)] = 0
 				}
 				for _, b := range machine.c.exec.Bundles() {
 					if b.Group == id {
@@ -159,7 +159,7 @@ func TestLargeRequestsGetATurnBesideShortLivedGroups(t *testing.T) {
 				case machine.ran > 0:
 					return
 				case step == 50 && asGroup:
-					id = large.reserve(raygo.GroupPack, 1, 4)
+					id = large.reserve(model.GroupPack, 1, 4)
 				case step == 50:
 					large.submit(large.define("large", &kind{run: time.Second}, opts(needs(4))))
 				}
@@ -175,7 +175,7 @@ func TestATaskThatHasChosenTooFewGPUsIsToldSo(t *testing.T) {
 	g := tw.add("g", 2, nil, func(c *Config) { c.Resources.GPUIDs = []string{"0", "1", "2", "3"} })
 	a := tw.sites[0].start()
 	a.made(g)
-	a.submit(a.define("large", &kind{}, opts(func(o *raygo.Options) {
+	a.submit(a.define("large", &kind{}, opts(func(o *model.Options) {
 		o.GPU, o.Env = q(3), map[string]string{msg.DevicesVariable: "GPU=2,3"}
 	})))
 	tw.run(time.Minute)

@@ -6,16 +6,16 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // failingFirst is a function whose first attempts fail, wherever they run.
 func failingFirst(failures uint32) *kind {
 	return &kind{do: func(s *site, e *msg.Execute) {
-		status := raygo.StatusOK
+		status := model.StatusOK
 		if e.Attempt < failures {
-			status = raygo.StatusRetry
+			status = model.StatusRetry
 		}
 		s.endAfter(time.Millisecond, e, status, func() {})
 	}}
@@ -36,7 +36,7 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			tw, a := crowd(t, 1, 1)
-			o := opts(func(o *raygo.Options) { o.MaxRetries = c.retries })
+			o := opts(func(o *model.Options) { o.MaxRetries = c.retries })
 			id := a.submit(a.define("f", failingFirst(c.failures), o))
 			if c.notYet > 0 {
 				tw.run(c.notYet)
@@ -45,7 +45,7 @@ func TestHowSoonARetryReturnsIfNoOtherPeerEverHasRoom(t *testing.T) {
 				}
 			}
 			tw.run(c.within - c.notYet)
-			a.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
+			a.expectOutcomes([]model.ObjectID{id}, 1, 0)
 		})
 	}
 }
@@ -69,15 +69,15 @@ func TestAPeerIsNamedOnlyIfItKeepsFailing(t *testing.T) {
 		tw := newCluster(t, 3, 2)
 		a, dice := tw.sites[0].start(), rand.New(rand.NewPCG(1, 1))
 		ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
-			rate, status := c.elsewhere, raygo.StatusOK
+			rate, status := c.elsewhere, model.StatusOK
 			if s == tw.sites[1] {
 				rate = c.there
 			}
 			if dice.Float64() < rate {
-				status = raygo.StatusRetry
+				status = model.StatusRetry
 			}
 			s.endAfter(100*time.Millisecond, e, status, func() {})
-		}}, opts(func(o *raygo.Options) { o.MaxRetries = -1 })), 200)
+		}}, opts(func(o *model.Options) { o.MaxRetries = -1 })), 200)
 		tw.run(time.Minute)
 		a.expectOutcomes(ids, 200, 0)
 		if isSick := len(a.warns) > 0; isSick != c.isSick {
@@ -90,39 +90,39 @@ func TestAPeerIsNamedOnlyIfItKeepsFailing(t *testing.T) {
 func TestALastAttemptWaitsForASilentPeerAfterATakeover(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	o := tw.add("o", 1, nil).startDetached()
-	here := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: o.id})
+	here := strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: o.id})
 	o.submit(o.define("busy", &kind{run: 2 * time.Second}, opts(here)))
 	tw.run(100 * time.Millisecond)
 	f := &kind{do: func(s *site, e *msg.Execute) {
-		status := raygo.StatusRetry
+		status := model.StatusRetry
 		if s == o {
-			status = raygo.StatusOK
+			status = model.StatusOK
 		}
 		s.endAfter(time.Millisecond, e, status, func() {})
 	}}
-	slowly := opts(func(o *raygo.Options) { o.MaxRetries, o.RetryBase, o.RetryMax = 3, 4*time.Second, 4*time.Second })
+	slowly := opts(func(o *model.Options) { o.MaxRetries, o.RetryBase, o.RetryMax = 3, 4*time.Second, 4*time.Second })
 	id := o.submit(o.define("f", f, slowly))
 	tw.run(time.Second)
 	for _, s := range tw.sites[:2] {
 		tw.cut(s, o, 50*time.Second)
 	}
 	tw.run(2 * time.Minute)
-	o.expectOutcomes([]raygo.ObjectID{id}, 1, 0)
+	o.expectOutcomes([]model.ObjectID{id}, 1, 0)
 }
 
 // Other inputs succeed everywhere meanwhile, so no failure speaks against a peer for long.
 func TestAnInputThatWorksAtOnePeerReachesIt(t *testing.T) {
 	const calls, rareEvery = 600, 20
 	tw := newCluster(t, 3, 3)
-	a, isRare := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	a, isRare := tw.sites[0].start(), map[model.TaskID]bool{}
 	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		if isRare[e.Task] && s != tw.sites[2] {
-			s.endAfter(600*time.Millisecond, e, raygo.StatusRetry, func() {})
+			s.endAfter(600*time.Millisecond, e, model.StatusRetry, func() {})
 			return
 		}
-		s.endAfter(100*time.Millisecond, e, raygo.StatusOK, func() {})
+		s.endAfter(100*time.Millisecond, e, model.StatusOK, func() {})
 	}}, opts())
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for i := range calls {
 		tw.after(time.Duration(i)*20*time.Millisecond, func() {
 			ids = append(ids, a.submit(f))
@@ -140,9 +140,9 @@ func TestRetriesReachEveryIdlePeer(t *testing.T) {
 		a := tw.sites[0].start()
 		var holder *site
 		f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
-			status := raygo.StatusRetry
+			status := model.StatusRetry
 			if s == holder {
-				status = raygo.StatusOK
+				status = model.StatusOK
 			}
 			s.endAfter(20*time.Millisecond, e, status, func() {})
 		}}, opts())
@@ -160,15 +160,15 @@ func TestRetriesReachEveryIdlePeer(t *testing.T) {
 
 func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
 	tw := newCluster(t, 2, 2)
-	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	a, isBad := tw.sites[0].start(), map[model.TaskID]bool{}
 	var broken *site
 	run := 200 * time.Millisecond
 	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		if isBad[e.Task] || s == broken {
-			s.endAfter(time.Millisecond, e, raygo.StatusRetry, func() {})
+			s.endAfter(time.Millisecond, e, model.StatusRetry, func() {})
 			return
 		}
-		s.endAfter(run, e, raygo.StatusOK, func() {})
+		s.endAfter(run, e, model.StatusOK, func() {})
 	}}, opts())
 	ids := a.calls(f, 30)
 	for i, id := range ids {
@@ -187,7 +187,7 @@ func TestABrokenPeerGetsNoLastAttemptAfterABatchWithBadInputs(t *testing.T) {
 func TestBadInputsDoNotHoldUpADrain(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
-	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
+	there := strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: tw.sites[1].id})
 	a.calls(a.define("busy", &kind{run: time.Hour}, opts(there)), 2)
 	tw.run(time.Second)
 	ids := a.calls(a.define("f", failingFirst(100), opts()), 3)
@@ -201,14 +201,14 @@ func TestBadInputsDoNotHoldUpADrain(t *testing.T) {
 func TestRetriesReturnToAFailingPeerThatHasOtherWork(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a := tw.sites[0].start()
-	there := strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: tw.sites[1].id})
+	there := strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: tw.sites[1].id})
 	a.calls(a.define("long", &kind{run: time.Hour}, opts(there)), 2)
 	tw.run(time.Second)
 	outageEnds := tw.now.Add(time.Second)
 	ids := a.calls(a.define("f", &kind{do: func(s *site, e *msg.Execute) {
-		status := raygo.StatusOK
+		status := model.StatusOK
 		if tw.now.Before(outageEnds) {
-			status = raygo.StatusRetry
+			status = model.StatusRetry
 		}
 		s.endAfter(time.Millisecond, e, status, func() {})
 	}}, opts()), 8)
@@ -225,9 +225,9 @@ func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 	k.caller.submit(busy)
 	k.run(10 * time.Millisecond)
 	ids := k.owner.calls(k.owner.define("f", &kind{do: func(s *site, e *msg.Execute) {
-		status := raygo.StatusOK
+		status := model.StatusOK
 		if s == k.far {
-			status = raygo.StatusRetry
+			status = model.StatusRetry
 		}
 		s.endAfter(time.Millisecond, e, status, func() {})
 	}}, opts()), 10)
@@ -236,19 +236,19 @@ func TestALastAttemptWaitsForAPeerThatPrivateTasksFill(t *testing.T) {
 }
 
 // failingAt is a function that fails at once at a peer or for a bad input, and otherwise runs for a while.
-func failingAt(broken *site, isBad map[raygo.TaskID]bool, run time.Duration) *kind {
+func failingAt(broken *site, isBad map[model.TaskID]bool, run time.Duration) *kind {
 	return &kind{do: func(s *site, e *msg.Execute) {
 		if s == broken || isBad[e.Task] {
-			s.endAfter(time.Millisecond, e, raygo.StatusRetry, func() {})
+			s.endAfter(time.Millisecond, e, model.StatusRetry, func() {})
 			return
 		}
-		s.endAfter(run, e, raygo.StatusOK, func() {})
+		s.endAfter(run, e, model.StatusOK, func() {})
 	}}
 }
 
 func TestABatchOfLongCallsSurvivesABrokenPeerAndBadInputs(t *testing.T) {
 	tw := newCluster(t, 2, 1)
-	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	a, isBad := tw.sites[0].start(), map[model.TaskID]bool{}
 	ids := a.calls(a.define("f", failingAt(tw.sites[1], isBad, 5*time.Minute), opts()), 20)
 	for _, id := range ids[5:12] {
 		isBad[id.Task()] = true
@@ -259,7 +259,7 @@ func TestABatchOfLongCallsSurvivesABrokenPeerAndBadInputs(t *testing.T) {
 
 func TestABadInputDoesNotWaitForALongCallAtAnotherPeer(t *testing.T) {
 	tw := newCluster(t, 2, 1)
-	a, isBad := tw.sites[0].start(), map[raygo.TaskID]bool{}
+	a, isBad := tw.sites[0].start(), map[model.TaskID]bool{}
 	f := a.define("f", failingAt(nil, isBad, 2*time.Hour), opts())
 	a.submit(f)
 	tw.run(time.Second)

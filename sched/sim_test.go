@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -24,8 +24,8 @@ type sim struct {
 	t      testing.TB
 	c      *Core
 	now    time.Time
-	job    raygo.JobID
-	driver raygo.ProcID
+	job    model.JobID
+	driver model.ProcID
 
 	seq, proc uint32
 	class     msg.ClassID
@@ -34,16 +34,16 @@ type sim struct {
 
 	all     []msg.Effect
 	last    []msg.Effect
-	procs   map[msg.WorkerID]raygo.ProcID
-	running map[raygo.TaskID]*msg.Execute
-	order   []raygo.TaskID // of Execute
-	values  map[raygo.ObjectID]msg.Value
-	told    map[raygo.ObjectID]int
-	outcome map[uint32]raygo.CancelOutcome
-	deleted map[raygo.ObjectID]int
+	procs   map[msg.WorkerID]model.ProcID
+	running map[model.TaskID]*msg.Execute
+	order   []model.TaskID // of Execute
+	values  map[model.ObjectID]msg.Value
+	told    map[model.ObjectID]int
+	outcome map[uint32]model.CancelOutcome
+	deleted map[model.ObjectID]int
 	ended   []*msg.Ended
 	warns   []string
-	streams map[raygo.TaskID]*msg.StreamState
+	streams map[model.TaskID]*msg.StreamState
 	peak    int // workers at once
 }
 
@@ -54,21 +54,21 @@ func newSim(t testing.TB, cpus float64, more ...func(*Config)) *sim {
 		f(&cfg)
 	}
 	s := &sim{
-		t: t, c: New(cfg), now: time.Unix(1000, 0), job: raygo.JobID{1}, driver: 1, proc: 100,
-		procs: map[msg.WorkerID]raygo.ProcID{}, running: map[raygo.TaskID]*msg.Execute{},
-		values: map[raygo.ObjectID]msg.Value{}, told: map[raygo.ObjectID]int{},
-		outcome: map[uint32]raygo.CancelOutcome{},
-		deleted: map[raygo.ObjectID]int{},
-		streams: map[raygo.TaskID]*msg.StreamState{},
+		t: t, c: New(cfg), now: time.Unix(1000, 0), job: model.JobID{1}, driver: 1, proc: 100,
+		procs: map[msg.WorkerID]model.ProcID{}, running: map[model.TaskID]*msg.Execute{},
+		values: map[model.ObjectID]msg.Value{}, told: map[model.ObjectID]int{},
+		outcome: map[uint32]model.CancelOutcome{},
+		deleted: map[model.ObjectID]int{},
+		streams: map[model.TaskID]*msg.StreamState{},
 	}
 	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	return s
 }
 
-func q(v float64) raygo.Quantity { return raygo.Quantity(v * float64(raygo.Unit)) }
+func q(v float64) model.Quantity { return model.Quantity(v * float64(model.Unit)) }
 
-func opts(set ...func(*raygo.Options)) raygo.Options {
-	o := raygo.DefaultOptions()
+func opts(set ...func(*model.Options)) model.Options {
+	o := model.DefaultOptions()
 	for _, f := range set {
 		f(&o)
 	}
@@ -114,7 +114,7 @@ func (s *sim) see(e msg.Effect) {
 		s.order = append(s.order, e.Task)
 	case *msg.Notify:
 		if old, ok := s.values[e.Object]; ok && !reflect.DeepEqual(old, e.Value) &&
-			e.Value.Code != raygo.CodeObjectFreed && e.Value.Code != raygo.CodeObjectLost {
+			e.Value.Code != model.CodeObjectFreed && e.Value.Code != model.CodeObjectLost {
 			s.t.Fatalf("object %s resolved twice: %v, %v", e.Object, old, e.Value)
 		}
 		s.values[e.Object] = e.Value
@@ -147,9 +147,9 @@ func (s *sim) react(e msg.Effect) {
 
 func (s *sim) started(w msg.WorkerID) {
 	s.proc++
-	s.procs[w] = raygo.ProcID(s.proc)
+	s.procs[w] = model.ProcID(s.proc)
 	s.peak = max(s.peak, len(s.procs))
-	s.one(&msg.WorkerStarted{Worker: w, Proc: raygo.ProcID(s.proc), PID: int(s.proc)})
+	s.one(&msg.WorkerStarted{Worker: w, Proc: model.ProcID(s.proc), PID: int(s.proc)})
 }
 
 func (s *sim) crash(w msg.WorkerID, reason string) {
@@ -168,19 +168,19 @@ func (s *sim) tick(d time.Duration) {
 	s.one(&msg.Tick{})
 }
 
-func (s *sim) define(o raygo.Options) msg.ClassID {
+func (s *sim) define(o model.Options) msg.ClassID {
 	s.class++
 	s.one(&msg.ClassDefined{Class: s.class, Job: s.job, Function: fmt.Sprint("f", s.class), Options: o})
 	return s.class
 }
 
-func (s *sim) taskID() raygo.TaskID {
+func (s *sim) taskID() model.TaskID {
 	s.seq++
-	return raygo.NewTaskID(s.job, s.driver, s.seq)
+	return model.NewTaskID(s.job, s.driver, s.seq)
 }
 
 // submit is a call by the driver; set changes the event.
-func (s *sim) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.TaskID {
+func (s *sim) submit(cl msg.ClassID, set ...func(*msg.Submit)) model.TaskID {
 	s.t.Helper()
 	e := &msg.Submit{Task: s.taskID(), Class: cl, Proc: s.driver}
 	for _, f := range set {
@@ -190,7 +190,7 @@ func (s *sim) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.TaskID {
 	return e.Task
 }
 
-func deps(ts ...raygo.TaskID) func(*msg.Submit) {
+func deps(ts ...model.TaskID) func(*msg.Submit) {
 	return func(e *msg.Submit) {
 		for _, t := range ts {
 			e.Deps = append(e.Deps, t.Object(0))
@@ -199,7 +199,7 @@ func deps(ts ...raygo.TaskID) func(*msg.Submit) {
 }
 
 // child is a call by a running task.
-func (s *sim) child(parent raygo.TaskID) func(*msg.Submit) {
+func (s *sim) child(parent model.TaskID) func(*msg.Submit) {
 	return func(e *msg.Submit) {
 		e.Parent = parent
 		if x := s.running[parent]; x != nil {
@@ -211,10 +211,10 @@ func (s *sim) child(parent raygo.TaskID) func(*msg.Submit) {
 func inline(text string) msg.Value { return msg.Value{Kind: msg.Inline, Bytes: []byte(text)} }
 
 func failure(text string) msg.Value {
-	return msg.Value{Kind: msg.Failed, Code: raygo.CodeApp, Bytes: []byte(text)}
+	return msg.Value{Kind: msg.Failed, Code: model.CodeApp, Bytes: []byte(text)}
 }
 
-func (s *sim) exec(t raygo.TaskID) *msg.Execute {
+func (s *sim) exec(t model.TaskID) *msg.Execute {
 	s.t.Helper()
 	e := s.running[t]
 	if e == nil {
@@ -223,7 +223,7 @@ func (s *sim) exec(t raygo.TaskID) *msg.Execute {
 	return e
 }
 
-func (s *sim) result(t raygo.TaskID, status raygo.Status, vs ...msg.Value) {
+func (s *sim) result(t model.TaskID, status model.Status, vs ...msg.Value) {
 	s.t.Helper()
 	e := s.exec(t)
 	delete(s.running, t)
@@ -234,41 +234,41 @@ func (s *sim) result(t raygo.TaskID, status raygo.Status, vs ...msg.Value) {
 	s.one(r)
 }
 
-func (s *sim) ok(t raygo.TaskID, text string) {
+func (s *sim) ok(t model.TaskID, text string) {
 	s.t.Helper()
-	s.result(t, raygo.StatusOK, inline(text))
+	s.result(t, model.StatusOK, inline(text))
 }
-func (s *sim) fail(t raygo.TaskID, text string) {
+func (s *sim) fail(t model.TaskID, text string) {
 	s.t.Helper()
-	s.result(t, raygo.StatusFailed, failure(text))
+	s.result(t, model.StatusFailed, failure(text))
 }
 
-func (s *sim) block(t raygo.TaskID) {
+func (s *sim) block(t model.TaskID) {
 	e := s.exec(t)
 	s.one(&msg.Blocked{Worker: e.Worker, Task: t, Award: e.Award})
 }
 
-func (s *sim) unblock(t raygo.TaskID) {
+func (s *sim) unblock(t model.TaskID) {
 	e := s.exec(t)
 	s.one(&msg.Unblocked{Worker: e.Worker, Task: t, Award: e.Award})
 }
 
-func (s *sim) release(ids ...raygo.ObjectID) { s.one(&msg.Release{Proc: s.driver, Objects: ids}) }
-func (s *sim) borrow(ids ...raygo.ObjectID)  { s.one(&msg.Borrow{Proc: s.driver, Objects: ids}) }
-func (s *sim) want(ids ...raygo.ObjectID)    { s.one(&msg.Want{Proc: s.driver, Objects: ids}) }
+func (s *sim) release(ids ...model.ObjectID) { s.one(&msg.Release{Proc: s.driver, Objects: ids}) }
+func (s *sim) borrow(ids ...model.ObjectID)  { s.one(&msg.Borrow{Proc: s.driver, Objects: ids}) }
+func (s *sim) want(ids ...model.ObjectID)    { s.one(&msg.Want{Proc: s.driver, Objects: ids}) }
 
-func (s *sim) cancel(req uint32, t raygo.TaskID, force, recursive bool) {
+func (s *sim) cancel(req uint32, t model.TaskID, force, recursive bool) {
 	s.one(&msg.Cancel{Request: req, Proc: s.driver, Task: t, Force: force, Recursive: recursive})
 }
 
-func (s *sim) value(id raygo.ObjectID, want string) {
+func (s *sim) value(id model.ObjectID, want string) {
 	s.t.Helper()
 	if v := s.values[id]; v.Kind != msg.Inline || string(v.Bytes) != want {
 		s.t.Fatalf("object %d/%d is %+v, want %q", id.Task().Seq(), id.Index(), v, want)
 	}
 }
 
-func (s *sim) failed(id raygo.ObjectID, code raygo.Code) msg.Value {
+func (s *sim) failed(id model.ObjectID, code model.Code) msg.Value {
 	s.t.Helper()
 	v := s.values[id]
 	if v.Kind != msg.Failed || v.Code != code {
@@ -277,10 +277,10 @@ func (s *sim) failed(id raygo.ObjectID, code raygo.Code) msg.Value {
 	return v
 }
 
-func (s *sim) state(t raygo.TaskID) raygo.TaskState {
+func (s *sim) state(t model.TaskID) model.TaskState {
 	v, ok := s.c.Task(t)
 	if !ok {
-		return raygo.Finished
+		return model.Finished
 	}
 	return v.State
 }
@@ -311,7 +311,7 @@ func allFree(c *Core) bool { return maps.Equal(c.Capacity()) }
 
 func freeCPU(c *Core) float64 {
 	_, free := c.Capacity()
-	return free[raygo.CPU]
+	return free[model.CPU]
 }
 
 func (j *jobHere) records() job.Records {

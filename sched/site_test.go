@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,28 +16,28 @@ type site struct {
 	c       *Core
 	dead    bool
 	nextP   uint32
-	job     raygo.JobID
-	driver  raygo.ProcID
+	job     model.JobID
+	driver  model.ProcID
 	seq     uint32
 	names   map[msg.ClassID]string
 	nextC   msg.ClassID
-	procs   map[msg.WorkerID]raygo.ProcID
-	store   map[raygo.ObjectID]bool
-	values  map[raygo.ObjectID]msg.Value
-	execs   map[raygo.TaskID]*msg.Execute
-	waits   map[raygo.ObjectID]func(msg.Value) // of workers
-	outcome map[uint32]raygo.CancelOutcome
-	streams map[raygo.TaskID]*msg.StreamState
-	credits map[raygo.TaskID]uint32
-	resumes map[raygo.TaskID]func()
+	procs   map[msg.WorkerID]model.ProcID
+	store   map[model.ObjectID]bool
+	values  map[model.ObjectID]msg.Value
+	execs   map[model.TaskID]*msg.Execute
+	waits   map[model.ObjectID]func(msg.Value) // of workers
+	outcome map[uint32]model.CancelOutcome
+	streams map[model.TaskID]*msg.StreamState
+	credits map[model.TaskID]uint32
+	resumes map[model.TaskID]func()
 	queues  map[msg.WorkerID][]*msg.Execute
 	warns   []string
 	done    *msg.JobDone
 	loses   bool                    // every task that it is given
 	broken  string                  // why its workers do not start
 	denies  bool                    // what it has
-	silent  map[raygo.ObjectID]int  // times that who asks for it hears nothing
-	copying func(id raygo.ObjectID) // in place of a copy that it is to make
+	silent  map[model.ObjectID]int  // times that who asks for it hears nothing
+	copying func(id model.ObjectID) // in place of a copy that it is to make
 	fetched int
 	far     time.Duration // its messages take so much longer, each way
 	factor  int           // its tasks take so many times as long
@@ -110,7 +110,7 @@ func (s *site) carry(e msg.Effect) {
 			return
 		}
 		s.nextP++
-		p := raygo.ProcID(uint64(s.tag)<<32 | uint64(s.nextP))
+		p := model.ProcID(uint64(s.tag)<<32 | uint64(s.nextP))
 		s.procs[e.Worker] = p
 		tw.after(time.Millisecond, func() { s.step(&msg.WorkerStarted{Worker: e.Worker, Proc: p, PID: int(s.nextP)}) })
 	case *msg.StopWorker:
@@ -133,7 +133,7 @@ func (s *site) carry(e msg.Effect) {
 	case *msg.Stop:
 		if x := s.execs[e.Task]; x != nil {
 			tw.after(time.Millisecond, func() {
-				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusCancelled})
+				s.over(&msg.Result{Worker: e.Worker, Task: e.Task, Award: e.Award, Status: model.StatusCancelled})
 			})
 		}
 	case *msg.Ended:
@@ -241,7 +241,7 @@ func (s *site) do(e *msg.Execute) {
 }
 
 // await has a worker's task wait for objects: it blocks, and goes on with then.
-func (s *site) await(e *msg.Execute, ids []raygo.ObjectID, then func()) {
+func (s *site) await(e *msg.Execute, ids []model.ObjectID, then func()) {
 	left := len(ids)
 	for _, id := range ids {
 		s.waits[id] = func(msg.Value) {
@@ -298,12 +298,12 @@ func (s *site) told(n *msg.Notify) {
 // start makes a job with a driver at the site.
 func (s *site) start() *site {
 	s.nextP++
-	s.job, s.driver = raygo.JobID{byte(s.tag)}, raygo.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
+	s.job, s.driver = model.JobID{byte(s.tag)}, model.ProcID(uint64(s.tag)<<32|uint64(s.nextP))
 	s.step(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	return s
 }
 
-func (s *site) define(name string, k *kind, o raygo.Options) msg.ClassID {
+func (s *site) define(name string, k *kind, o model.Options) msg.ClassID {
 	s.nextC++
 	s.tw.kinds[name] = k
 	s.names[s.nextC] = name
@@ -311,14 +311,14 @@ func (s *site) define(name string, k *kind, o raygo.Options) msg.ClassID {
 	return s.nextC
 }
 
-func (s *site) submit(cl msg.ClassID, deps ...raygo.ObjectID) raygo.ObjectID {
+func (s *site) submit(cl msg.ClassID, deps ...model.ObjectID) model.ObjectID {
 	s.seq++
-	id := raygo.NewTaskID(s.job, s.driver, s.seq)
+	id := model.NewTaskID(s.job, s.driver, s.seq)
 	s.step(&msg.Submit{Task: id, Class: cl, Proc: s.driver, Args: []byte{byte(s.seq)}, Deps: deps})
 	return id.Object(0)
 }
 
-func (s *site) want(ids ...raygo.ObjectID) {
+func (s *site) want(ids ...model.ObjectID) {
 	for _, id := range ids {
 		delete(s.values, id)
 	}

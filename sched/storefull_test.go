@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // noRoom says that a task waits for room for what it makes.
-func (s *sim) noRoom(t raygo.TaskID) {
+func (s *sim) noRoom(t model.TaskID) {
 	e := s.exec(t)
 	s.one(&msg.Blocked{Worker: e.Worker, Task: t, Award: e.Award, InRoom: true})
 }
@@ -20,29 +20,29 @@ func TestWaitingForRoomGivesTheCPUBack(t *testing.T) {
 	s := newSim(t, 2)
 	big, eats := s.define(opts()), s.define(opts())
 	id := s.put(stored)
-	var made []raygo.TaskID
+	var made []model.TaskID
 	for range 5 {
 		made = append(made, s.submit(big))
 	}
 	s.noRoom(made[0])
-	s.expect("state", s.state(made[0]), raygo.RunningInWait)
-	s.expect("the next has its CPU", s.state(made[2]), raygo.Running)
+	s.expect("state", s.state(made[0]), model.RunningInWait)
+	s.expect("the next has its CPU", s.state(made[2]), model.Running)
 	s.noRoom(made[1])
-	s.expect("no more than CPUs", s.state(made[3]), raygo.PendingNodeAssignment)
+	s.expect("no more than CPUs", s.state(made[3]), model.PendingNodeAssignment)
 	s.noRoom(made[2])
-	s.expect("CPU", s.freeOf(raygo.CPU), 2.0)
-	for _, task := range []raygo.TaskID{made[2], made[3]} {
+	s.expect("CPU", s.freeOf(model.CPU), 2.0)
+	for _, task := range []model.TaskID{made[2], made[3]} {
 		if v, _ := s.c.Task(task); !strings.Contains(v.Reason, "free space in the object store") {
 			t.Errorf("the reason is %q", v.Reason)
 		}
 	}
-	reader := s.submit(eats, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} })
+	reader := s.submit(eats, func(e *msg.Submit) { e.Deps = []model.ObjectID{id} })
 	f := find[*msg.Fetch](s.last)
 	s.expect("a reader starts", len(f), 1)
 	s.one(&msg.ArgsReady{Task: reader, Award: f[0].Award})
 
 	mine, driver := s.job, s.driver // and another job has all that is left
-	s.job, s.driver = raygo.JobID{2}, 2
+	s.job, s.driver = model.JobID{2}, 2
 	s.one(&msg.JobStarted{Job: s.job, Driver: s.driver})
 	small := s.define(opts())
 	for range 50 {
@@ -55,7 +55,7 @@ func TestWaitingForRoomGivesTheCPUBack(t *testing.T) {
 		s.unblock(task)
 	}
 	for _, task := range made { // two at a time, and those that began before go first
-		s.expect("goes on", s.state(task), raygo.Running)
+		s.expect("goes on", s.state(task), model.Running)
 		s.ok(task, "v")
 	}
 	s.free()
@@ -66,21 +66,21 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	id := s.put(stored)
-	reads := func(e *msg.Submit) { e.Deps = []raygo.ObjectID{id} }
+	reads := func(e *msg.Submit) { e.Deps = []model.ObjectID{id} }
 	a := s.submit(cl, reads)
 	s.one(&msg.ArgsWait{Task: a, Award: 1})
 	s.one(&msg.ArgsWait{Task: a, Award: 1})
-	if v, _ := s.c.Task(a); v.State != raygo.PendingArgsFetch ||
+	if v, _ := s.c.Task(a); v.State != model.PendingArgsFetch ||
 		!strings.Contains(v.Reason, "free space in the object store for its arguments") {
 		t.Errorf("%s: %q", v.State, v.Reason)
 	}
-	s.expect("CPU", s.freeOf(raygo.CPU), 1.0)
+	s.expect("CPU", s.freeOf(model.CPU), 1.0)
 	b := s.submit(cl, reads)
 	s.one(&msg.ArgsReady{Task: b, Award: 1})
 	s.one(&msg.ArgsReady{Task: a, Award: 1})
 	s.expect("waits for the CPU", s.running[a] == nil, true)
 	s.ok(b, "v")
-	s.expect("runs", s.state(a), raygo.Running)
+	s.expect("runs", s.state(a), model.Running)
 	s.ok(a, "v")
 
 	c := s.submit(cl, reads)
@@ -91,12 +91,12 @@ func TestArgumentsWaitForRoomWithoutACPU(t *testing.T) {
 	d := s.submit(cl, reads)
 	s.one(&msg.ArgsWait{Task: d, Award: 1})
 	s.cancel(1, d, false, false)
-	s.failed(d.Object(0), raygo.CodeCancelled)
+	s.failed(d.Object(0), model.CodeCancelled)
 
 	e := s.submit(cl, reads)
 	s.one(&msg.ArgsWait{Task: e, Award: 1})
-	s.one(&msg.ArgsFailed{Task: e, Award: 1, Failure: raygo.Fail(raygo.CodeStoreFull, "no room")})
-	s.failed(e.Object(0), raygo.CodeStoreFull)
+	s.one(&msg.ArgsFailed{Task: e, Award: 1, Failure: model.Fail(model.CodeStoreFull, "no room")})
+	s.failed(e.Object(0), model.CodeStoreFull)
 	s.free()
 }
 
@@ -109,11 +109,11 @@ func TestAPausedGeneratorLendsItsCPUToNoGenerator(t *testing.T) {
 	e := s.exec(first)
 	s.one(&msg.Blocked{Worker: e.Worker, Task: first, Award: e.Award, Paused: true})
 	s.ok(s.submit(s.define(opts())), "what the consumer needs")
-	s.expect("the second", s.state(second), raygo.PendingNodeAssignment)
+	s.expect("the second", s.state(second), model.PendingNodeAssignment)
 	if v, _ := s.c.Task(second); !strings.Contains(v.Reason, "paused generators") {
 		t.Errorf("the reason is %q", v.Reason)
 	}
 	s.unblock(first)
 	s.one(&msg.Result{Worker: e.Worker, Task: first, Award: e.Award})
-	s.expect("after the first", s.state(second), raygo.Running)
+	s.expect("after the first", s.state(second), model.Running)
 }

@@ -3,21 +3,21 @@ package sched
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func gen(set ...func(*raygo.Options)) raygo.Options {
-	return opts(append([]func(*raygo.Options){
-		func(o *raygo.Options) { o.Generator = true; o.NumReturns = 0 },
+func gen(set ...func(*model.Options)) model.Options {
+	return opts(append([]func(*model.Options){
+		func(o *model.Options) { o.Generator = true; o.NumReturns = 0 },
 	}, set...)...)
 }
 
-func fixed(n int) raygo.Options {
-	return gen(func(o *raygo.Options) { o.FixedYields = true; o.NumReturns = n })
+func fixed(n int) model.Options {
+	return gen(func(o *model.Options) { o.FixedYields = true; o.NumReturns = n })
 }
 
-func (s *sim) yield(t raygo.TaskID, i uint32, v msg.Value, nested ...raygo.ObjectID) {
+func (s *sim) yield(t model.TaskID, i uint32, v msg.Value, nested ...model.ObjectID) {
 	s.t.Helper()
 	e := s.exec(t)
 	if v.Kind == msg.Stored {
@@ -28,7 +28,7 @@ func (s *sim) yield(t raygo.TaskID, i uint32, v msg.Value, nested ...raygo.Objec
 	})
 }
 
-func (s *sim) taken(t raygo.TaskID, n uint32) { s.one(&msg.StreamTaken{Proc: s.driver, Task: t, N: n}) }
+func (s *sim) taken(t model.TaskID, n uint32) { s.one(&msg.StreamTaken{Proc: s.driver, Task: t, N: n}) }
 
 func (s *sim) credit() uint32 {
 	cs := find[*msg.Credit](s.all)
@@ -54,12 +54,12 @@ func TestStream(t *testing.T) {
 	s.expect("held by a ref stays", s.deleted[g.Object(0)], 0)
 	s.release(g.Object(0))
 	s.expect("goes with its ref", s.deleted[g.Object(0)], 1)
-	s.result(g, raygo.StatusOK)
+	s.result(g, model.StatusOK)
 	s.expect("ended", s.streams[g].Ended, true)
 	s.taken(g, 3)
 	s.one(&msg.StreamClose{Proc: s.driver, Task: g})
 	empty := s.submit(cl)
-	s.result(empty, raygo.StatusOK)
+	s.result(empty, model.StatusOK)
 	s.expect("empty", [2]any{s.streams[empty].Ended, s.streams[empty].Failure.Kind}, [2]any{true, msg.None})
 	s.one(&msg.StreamClose{Proc: s.driver, Task: empty})
 	s.expect("objects", s.objects(), 0)
@@ -70,7 +70,7 @@ func TestStream(t *testing.T) {
 // stream is let go, and what nobody took is freed
 func TestBackpressure(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(gen(func(o *raygo.Options) { o.BackpressureItems = 2 }))
+	cl := s.define(gen(func(o *model.Options) { o.BackpressureItems = 2 }))
 	g := s.submit(cl)
 	s.yield(g, 0, stored)
 	s.yield(g, 1, stored)
@@ -79,15 +79,15 @@ func TestBackpressure(t *testing.T) {
 	s.yield(g, 2, stored)
 	s.borrow(g.Object(5)) // somebody asks for an item by its ID: it must come
 	s.expect("credit", s.credit(), uint32(6))
-	s.release(g.Object(raygo.StreamIndex))
-	s.expect("credit", s.credit(), raygo.StreamIndex)
+	s.release(g.Object(model.StreamIndex))
+	s.expect("credit", s.credit(), model.StreamIndex)
 	s.expect("freed", s.deleted[g.Object(2)], 1)
 	s.expect("no stop while item 5 is wanted", len(find[*msg.Stop](s.all)), 0)
 	s.release(g.Object(5))
 	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
 	s.yield(g, 3, stored)
 	s.expect("late items go", s.deleted[g.Object(3)], 1)
-	s.result(g, raygo.StatusCancelled)
+	s.result(g, model.StatusCancelled)
 	s.expect("objects", s.objects(), 0)
 	s.expect("streams", s.c.jobs[s.job].records().Streams, 0)
 	s.free()
@@ -96,27 +96,27 @@ func TestBackpressure(t *testing.T) {
 // behaviours 189, 193, 201
 func TestStreamFails(t *testing.T) {
 	s := newSim(t, 1)
-	cl, user := s.define(gen()), s.define(opts(func(o *raygo.Options) { o.CPU = 0 }))
+	cl, user := s.define(gen()), s.define(opts(func(o *model.Options) { o.CPU = 0 }))
 	g := s.submit(cl)
-	s.borrow(g.Object(raygo.CompletedIndex), g.Object(2), g.Object(1))
-	on1 := s.submit(user, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{g.Object(1)} })
-	on2 := s.submit(user, func(e *msg.Submit) { e.Deps = []raygo.ObjectID{g.Object(2)} })
+	s.borrow(g.Object(model.CompletedIndex), g.Object(2), g.Object(1))
+	on1 := s.submit(user, func(e *msg.Submit) { e.Deps = []model.ObjectID{g.Object(1)} })
+	on2 := s.submit(user, func(e *msg.Submit) { e.Deps = []model.ObjectID{g.Object(2)} })
 	s.yield(g, 0, inline("0"))
 	s.yield(g, 1, failure("cannot be encoded"))
-	s.failed(g.Object(1), raygo.CodeApp)
-	s.failed(on1.Object(0), raygo.CodeApp)
-	s.want(g.Object(raygo.CompletedIndex))
-	s.expect("not complete", s.told[g.Object(raygo.CompletedIndex)], 0)
+	s.failed(g.Object(1), model.CodeApp)
+	s.failed(on1.Object(0), model.CodeApp)
+	s.want(g.Object(model.CompletedIndex))
+	s.expect("not complete", s.told[g.Object(model.CompletedIndex)], 0)
 	s.fail(g, "boom")
-	s.expect("state", [2]any{s.streams[g].Produced, s.streams[g].Failure.Code}, [2]any{uint32(2), raygo.CodeApp})
-	s.failed(g.Object(raygo.CompletedIndex), raygo.CodeApp)
-	s.failed(on2.Object(0), raygo.CodeApp)
+	s.expect("state", [2]any{s.streams[g].Produced, s.streams[g].Failure.Code}, [2]any{uint32(2), model.CodeApp})
+	s.failed(g.Object(model.CompletedIndex), model.CodeApp)
+	s.failed(on2.Object(0), model.CodeApp)
 	s.value(g.Object(0), "0")
 	s.want(g.Object(9)) // asked for after the end
-	s.failed(g.Object(9), raygo.CodeApp)
-	s.want(g.Object(raygo.MaxYields + 5)) // no such item can be
-	s.failed(g.Object(raygo.MaxYields+5), raygo.CodeApp)
-	s.release(g.Object(raygo.CompletedIndex), g.Object(2), g.Object(1), g.Object(raygo.StreamIndex),
+	s.failed(g.Object(9), model.CodeApp)
+	s.want(g.Object(model.MaxYields + 5)) // no such item can be
+	s.failed(g.Object(model.MaxYields+5), model.CodeApp)
+	s.release(g.Object(model.CompletedIndex), g.Object(2), g.Object(1), g.Object(model.StreamIndex),
 		on1.Object(0), on2.Object(0))
 	s.expect("objects", s.objects(), 0)
 	s.free()
@@ -125,7 +125,7 @@ func TestStreamFails(t *testing.T) {
 // behaviours 190, 191, 192: the next attempt goes on where the last one ended
 func TestStreamRetries(t *testing.T) {
 	s := newSim(t, 1)
-	g := s.submit(s.define(gen(func(o *raygo.Options) { o.MaxRetries = 2; o.RetryExceptions = true })))
+	g := s.submit(s.define(gen(func(o *model.Options) { o.MaxRetries = 2; o.RetryExceptions = true })))
 	s.expect("from", s.exec(g).From, uint32(0))
 	s.yield(g, 0, inline("0"))
 	s.yield(g, 1, inline("1"))
@@ -134,19 +134,19 @@ func TestStreamRetries(t *testing.T) {
 	s.expect("from", [2]uint32{s.exec(g).From, s.exec(g).Taken}, [2]uint32{2, 1})
 	s.yield(g, 1, inline("other")) // a worker that yields again what is there
 	s.yield(g, 2, inline("2"))
-	s.result(g, raygo.StatusRetry, failure("boom"))
+	s.result(g, model.StatusRetry, failure("boom"))
 	s.expect("from", s.exec(g).From, uint32(3))
 	s.expect("consumers", s.streams[g].Ended, false)
 	s.yield(g, 3, inline("3"))
-	s.result(g, raygo.StatusOK)
+	s.result(g, model.StatusOK)
 	for i, want := range []string{"0", "1", "2", "3"} {
 		s.value(g.Object(uint32(i)), want)
 		s.expect("told once", s.told[g.Object(uint32(i))], 1)
 	}
-	h := s.submit(s.define(gen(func(o *raygo.Options) { o.MaxRetries = 0 })))
+	h := s.submit(s.define(gen(func(o *model.Options) { o.MaxRetries = 0 })))
 	s.yield(h, 0, inline("0"))
 	s.crash(s.exec(h).Worker, "signal 9")
-	s.expect("failure", s.streams[h].Failure.Code, raygo.CodeWorkerCrashed)
+	s.expect("failure", s.streams[h].Failure.Code, model.CodeWorkerCrashed)
 	s.free()
 }
 
@@ -154,15 +154,15 @@ func TestStreamRetries(t *testing.T) {
 func TestStreamCancel(t *testing.T) {
 	s := newSim(t, 1)
 	g := s.submit(s.define(gen()))
-	s.borrow(g.Object(raygo.CompletedIndex))
+	s.borrow(g.Object(model.CompletedIndex))
 	s.yield(g, 0, inline("0"))
 	s.cancel(1, g, false, true)
-	s.result(g, raygo.StatusCancelled)
-	s.expect("outcome", s.outcome[1], raygo.CancelStopped)
-	s.expect("failure", s.streams[g].Failure.Code, raygo.CodeCancelled)
-	s.want(g.Object(0), g.Object(raygo.CompletedIndex))
+	s.result(g, model.StatusCancelled)
+	s.expect("outcome", s.outcome[1], model.CancelStopped)
+	s.expect("failure", s.streams[g].Failure.Code, model.CodeCancelled)
+	s.want(g.Object(0), g.Object(model.CompletedIndex))
 	s.value(g.Object(0), "0")
-	s.failed(g.Object(raygo.CompletedIndex), raygo.CodeCancelled)
+	s.failed(g.Object(model.CompletedIndex), model.CodeCancelled)
 	s.free()
 }
 
@@ -171,17 +171,17 @@ func TestCompleted(t *testing.T) {
 	for _, at := range []int{0, 1, 2} {
 		s := newSim(t, 1)
 		g := s.submit(s.define(gen()))
-		all := g.Object(raygo.CompletedIndex)
+		all := g.Object(model.CompletedIndex)
 		for i := range 3 {
 			if i == at {
 				s.borrow(all)
-				s.expect("it must not wait", s.credit(), raygo.StreamIndex)
+				s.expect("it must not wait", s.credit(), model.StreamIndex)
 			}
 			if i < 2 {
 				s.yield(g, uint32(i), stored)
 			}
 		}
-		s.result(g, raygo.StatusOK)
+		s.result(g, model.StatusOK)
 		s.want(all)
 		b := s.values[all].Bytes
 		s.expect("list", len(b), 5+2*26)
@@ -206,7 +206,7 @@ func TestFixedYields(t *testing.T) {
 	s.expect("from the start", s.exec(g).From, uint32(0))
 	s.yield(g, 0, inline("a"))
 	s.yield(g, 1, inline("b"))
-	s.result(g, raygo.StatusOK)
+	s.result(g, model.StatusOK)
 	s.value(g.Object(0), "a")
 	s.value(g.Object(1), "b")
 	for _, n := range []uint32{1, 3} {
@@ -215,18 +215,18 @@ func TestFixedYields(t *testing.T) {
 		for i := range n {
 			s.yield(h, i, stored)
 		}
-		s.result(h, raygo.StatusOK)
+		s.result(h, model.StatusOK)
 		for i := range uint32(2) {
-			v := s.failed(h.Object(i), raygo.CodeCountMismatch)
+			v := s.failed(h.Object(i), model.CodeCountMismatch)
 			s.expect("counts", [2]int{v.Failure.Want, v.Failure.Got}, [2]int{2, int(n)})
 		}
 		s.expect("bytes go", len(s.deleted), int(n))
-		s.deleted = map[raygo.ObjectID]int{}
+		s.deleted = map[model.ObjectID]int{}
 	}
 	skip := s.submit(s.define(gen()))
 	s.yield(skip, 7, inline("v"))
-	s.expect("a gap", s.streams[skip].Failure.Code, raygo.CodeApp)
-	s.result(skip, raygo.StatusCancelled)
+	s.expect("a gap", s.streams[skip].Failure.Code, model.CodeApp)
+	s.result(skip, model.StatusCancelled)
 	s.free()
 }
 
@@ -234,8 +234,8 @@ func TestFixedYields(t *testing.T) {
 func TestStreamPassedOn(t *testing.T) {
 	s := newSim(t, 2)
 	g := s.submit(s.define(gen()))
-	c := s.submit(s.define(opts()), func(e *msg.Submit) { e.Streams = []raygo.TaskID{g} })
-	s.release(g.Object(raygo.StreamIndex))
+	c := s.submit(s.define(opts()), func(e *msg.Submit) { e.Streams = []model.TaskID{g} })
+	s.release(g.Object(model.StreamIndex))
 	s.expect("no stop", len(find[*msg.Stop](s.all)), 0)
 	p := s.procs[s.exec(c).Worker]
 	s.yield(g, 0, inline("0"))
@@ -245,8 +245,8 @@ func TestStreamPassedOn(t *testing.T) {
 	s.expect("credit", s.credit(), uint32(1))
 	s.ok(c, "v")
 	s.expect("stop", len(find[*msg.Stop](s.all)), 1)
-	s.result(g, raygo.StatusCancelled)
+	s.result(g, model.StatusCancelled)
 	s.one(&msg.StreamOpen{Proc: s.driver, Task: g})
-	s.expect("closed", s.streams[g].Failure.Code, raygo.CodeObjectFreed)
+	s.expect("closed", s.streams[g].Failure.Code, model.CodeObjectFreed)
 	s.free()
 }

@@ -7,15 +7,15 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // callEachOnce makes n calls at a peer, each of a class of its own that is released at once.
 func (s *site) callEachOnce(n int, at *site) {
 	o := opts()
-	o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.id}
-	var ids []raygo.ObjectID
+	o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: at.id}
+	var ids []model.ObjectID
 	for range n {
 		cl := s.define(fmt.Sprint("f", s.nextC), &kind{run: time.Millisecond}, o)
 		ids = append(ids, s.submit(cl))

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,15 +14,15 @@ func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		after time.Duration // the owner's death; the executor is back in reach after 8 s
-		want  raygo.CancelOutcome
+		want  model.CancelOutcome
 	}{
-		{"executor out of reach", 3 * time.Second, raygo.CancelUnreachable},
-		{"executor has stopped it", 20 * time.Second, raygo.CancelStopped},
+		{"executor out of reach", 3 * time.Second, model.CancelUnreachable},
+		{"executor has stopped it", 20 * time.Second, model.CancelStopped},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tw := newCluster(t, 2, 1)
 			o := tw.add("o", 0, nil).startDetached()
-			large := opts(func(o *raygo.Options) { o.CPU = q(2) })
+			large := opts(func(o *model.Options) { o.CPU = q(2) })
 			id := o.submit(o.define("f", &kind{run: time.Hour}, large))
 			tw.run(time.Second)
 			x := tw.add("x", 2, nil)
@@ -37,12 +37,12 @@ func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
 			n := tw.ownerOf(o.job)
 			n.attach(o.job)
 			n.mustCancel(id, tc.want)
-			if runs := x.c.Counts().Running > 0; runs != (tc.want == raygo.CancelUnreachable) {
+			if runs := x.c.Counts().Running > 0; runs != (tc.want == model.CancelUnreachable) {
 				t.Errorf("the task runs: %t", runs)
 			}
 			// No earlier owner has known this one.
-			never := opts(func(o *raygo.Options) { o.CPU = q(9) })
-			n.mustCancel(n.submit(n.define("g", &kind{}, never)), raygo.CancelNeverStarted)
+			never := opts(func(o *model.Options) { o.CPU = q(9) })
+			n.mustCancel(n.submit(n.define("g", &kind{}, never)), model.CancelNeverStarted)
 		})
 	}
 }
@@ -51,7 +51,7 @@ func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
 func TestCancelWhileTheLastOwnerIsCutOff(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	o := tw.add("o", 2, nil).startDetached()
-	cl := o.define("f", &kind{run: time.Minute}, opts(func(o *raygo.Options) { o.CPU = q(2) }))
+	cl := o.define("f", &kind{run: time.Minute}, opts(func(o *model.Options) { o.CPU = q(2) }))
 	o.submit(cl)
 	id := o.submit(cl)
 	tw.run(time.Second)
@@ -65,10 +65,10 @@ func TestCancelWhileTheLastOwnerIsCutOff(t *testing.T) {
 	o.dead = true // only so that the test finds the other owner
 	n := tw.ownerOf(o.job)
 	n.attach(o.job)
-	n.mustCancel(id, raygo.CancelUnreachable)
+	n.mustCancel(id, model.CancelUnreachable)
 }
 
-func (s *site) mustCancel(id raygo.ObjectID, want raygo.CancelOutcome) {
+func (s *site) mustCancel(id model.ObjectID, want model.CancelOutcome) {
 	s.tw.t.Helper()
 	clear(s.outcome)
 	s.step(&msg.Cancel{Proc: s.driver, Request: 1, Task: id.Task()})
@@ -120,7 +120,7 @@ func TestRejoinAsTheOwnerResigns(t *testing.T) {
 		tw.run(75 * time.Second)
 		x.take(id)
 		tw.run(time.Second)
-		x.all([]raygo.ObjectID{id})
+		x.all([]model.ObjectID{id})
 	}
 }
 

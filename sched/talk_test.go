@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,7 +16,7 @@ type talk struct {
 	*cluster
 	owner, near, far *site
 	driver, caller   *speaker
-	callee           raygo.TaskID
+	callee           model.TaskID
 	// echo answers at once with its arguments, and hang when the test says so.
 	echo, hang msg.ClassID
 }
@@ -24,8 +24,8 @@ type talk struct {
 // speaker is a process whose requests a test makes. They belong to the task parent.
 type speaker struct {
 	*site
-	actor, parent raygo.TaskID
-	proc          raygo.ProcID
+	actor, parent model.TaskID
+	proc          model.ProcID
 	count         uint32
 }
 
@@ -34,12 +34,12 @@ var (
 	hanging = &kind{do: func(*site, *msg.Execute) {}}
 )
 
-func newTalk(t *testing.T, change ...func(*raygo.Options)) *talk {
+func newTalk(t *testing.T, change ...func(*model.Options)) *talk {
 	t.Helper()
 	return newTalkOf(t, (*site).start, change...)
 }
 
-func newTalkOf(t *testing.T, start func(*site) *site, change ...func(*raygo.Options)) *talk {
+func newTalkOf(t *testing.T, start func(*site) *site, change ...func(*model.Options)) *talk {
 	t.Helper()
 	k := &talk{cluster: newCluster(t, 0, 0)}
 	k.owner, k.near, k.far = k.add("owner", 0, nil, onNeed), k.add("near", 1, nil, onNeed), k.add("far", 1, nil, onNeed)
@@ -58,8 +58,8 @@ func newTalkOf(t *testing.T, start func(*site) *site, change ...func(*raygo.Opti
 }
 
 // actorAt starts an actor that needs no CPU.
-func (k *talk) actorAt(s *site, change ...func(*raygo.Options)) raygo.TaskID {
-	o := actorOpts(0, raygo.ActorOptions{})
+func (k *talk) actorAt(s *site, change ...func(*model.Options)) model.TaskID {
+	o := actorOpts(0, model.ActorOptions{})
 	o.CPU, o.Strategy = 0, onPeer(s).Strategy
 	for _, f := range change {
 		f(&o)
@@ -77,7 +77,7 @@ func (k *talk) speakerAt(s *site) *speaker {
 }
 
 // speakerOf returns the process that runs a task or an actor.
-func (s *site) speakerOf(id raygo.TaskID) *speaker {
+func (s *site) speakerOf(id model.TaskID) *speaker {
 	return &speaker{site: s, actor: id, parent: id, proc: s.procs[s.execs[id].Worker]}
 }
 
@@ -88,7 +88,7 @@ func (p *speaker) within(e *msg.Execute) *speaker {
 }
 
 // callOf calls an actor's method of some kind.
-func (p *speaker) callOf(actor raygo.TaskID, k *kind, set ...func(*msg.Submit)) raygo.ObjectID {
+func (p *speaker) callOf(actor model.TaskID, k *kind, set ...func(*msg.Submit)) model.ObjectID {
 	return p.submit(p.define(p.newName(), k, methodOpts(0)), append([]func(*msg.Submit){on(actor)}, set...)...)
 }
 
@@ -103,13 +103,13 @@ func (k *talk) occupy(p, by *speaker) *msg.Execute {
 var oversized = withArgs(make([]byte, 1<<20+1))
 
 // watchOrder returns a function that checks in which order some calls have run since.
-func (k *talk) watchOrder() (want func(...raygo.ObjectID)) {
-	var order []raygo.ObjectID
-	k.ranAt = func(id raygo.TaskID) { order = append(order, id.Object(0)) }
-	return func(want ...raygo.ObjectID) {
+func (k *talk) watchOrder() (want func(...model.ObjectID)) {
+	var order []model.ObjectID
+	k.ranAt = func(id model.TaskID) { order = append(order, id.Object(0)) }
+	return func(want ...model.ObjectID) {
 		k.t.Helper()
 		k.run(3 * time.Second)
-		got := slices.DeleteFunc(order, func(id raygo.ObjectID) bool { return !slices.Contains(want, id) })
+		got := slices.DeleteFunc(order, func(id model.ObjectID) bool { return !slices.Contains(want, id) })
 		if !slices.Equal(got, want) {
 			k.t.Errorf("the calls have run in the order %v, want %v", got, want)
 		}
@@ -117,13 +117,13 @@ func (k *talk) watchOrder() (want func(...raygo.ObjectID)) {
 }
 
 // isAlive reports whether an actor runs, and has not been asked to end.
-func (k *talk) isAlive(actor raygo.TaskID) bool {
+func (k *talk) isAlive(actor model.TaskID) bool {
 	a := k.owner.c.ownerOf(k.owner.job).State.Actor(actor)
 	return a != nil && a.Alive() && !a.Dying
 }
 
 // fail ends an execution with an error of its function.
-func (s *site) fail(e *msg.Execute, status raygo.Status) {
+func (s *site) fail(e *msg.Execute, status model.Status) {
 	s.over(&msg.Result{
 		Worker: e.Worker, Task: e.Task, Award: e.Award, Status: status, Run: time.Millisecond,
 		Outcomes: []msg.Outcome{{Value: failure("as planned")}},
@@ -131,28 +131,28 @@ func (s *site) fail(e *msg.Execute, status raygo.Status) {
 }
 
 func onNeed(c *Config)            { c.Publishing = msg.PublishOnNeed }
-func restarting(o *raygo.Options) { o.MaxRetries = -1 }
-func unordered(o *raygo.Options)  { o.Actor.Unordered, o.Actor.Concurrency = true, 100 }
+func restarting(o *model.Options) { o.MaxRetries = -1 }
+func unordered(o *model.Options)  { o.Actor.Unordered, o.Actor.Concurrency = true, 100 }
 
 // twoParts are the options of a method with two results.
-func twoParts() raygo.Options {
+func twoParts() model.Options {
 	o := methodOpts(0)
 	o.NumReturns = 2
 	return o
 }
 
 // inside puts refs into the arguments of a call.
-func inside(ids ...raygo.ObjectID) func(*msg.Submit) {
+func inside(ids ...model.ObjectID) func(*msg.Submit) {
 	return func(e *msg.Submit) { e.Nested = append(e.Nested, ids...) }
 }
 
-func (p *speaker) nextID() raygo.TaskID {
+func (p *speaker) nextID() model.TaskID {
 	p.count++
-	return raygo.NewTaskID(p.job, p.proc, p.count)
+	return model.NewTaskID(p.job, p.proc, p.count)
 }
 
 // submit makes a call, and returns its result.
-func (p *speaker) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectID {
+func (p *speaker) submit(cl msg.ClassID, set ...func(*msg.Submit)) model.ObjectID {
 	e := &msg.Submit{Task: p.nextID(), Class: cl, Proc: p.proc, Parent: p.parent, Args: []byte("x")}
 	for _, f := range set {
 		f(e)
@@ -161,7 +161,7 @@ func (p *speaker) submit(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectI
 	return e.Task.Object(0)
 }
 
-func (p *speaker) put(v msg.Value) raygo.ObjectID {
+func (p *speaker) put(v msg.Value) model.ObjectID {
 	id := p.nextID().Object(0)
 	if v.Kind == msg.Stored {
 		v.Store, p.store[id] = id, true
@@ -170,17 +170,17 @@ func (p *speaker) put(v msg.Value) raygo.ObjectID {
 	return id
 }
 
-func (p *speaker) release(ids ...raygo.ObjectID) { p.step(&msg.Release{Proc: p.proc, Objects: ids}) }
+func (p *speaker) release(ids ...model.ObjectID) { p.step(&msg.Release{Proc: p.proc, Objects: ids}) }
 
 // call has the caller call the callee.
-func (k *talk) call(cl msg.ClassID, set ...func(*msg.Submit)) raygo.ObjectID {
+func (k *talk) call(cl msg.ClassID, set ...func(*msg.Submit)) model.ObjectID {
 	return k.caller.submit(cl, append([]func(*msg.Submit){on(k.callee)}, set...)...)
 }
 
 func withArgs(b []byte) func(*msg.Submit) { return func(e *msg.Submit) { e.Args = b } }
 
 // begun returns the execution of a call of the callee, once that has it.
-func (k *talk) begun(id raygo.ObjectID) *msg.Execute {
+func (k *talk) begun(id model.ObjectID) *msg.Execute {
 	k.t.Helper()
 	k.run(10 * time.Millisecond)
 	e := k.far.execs[id.Task()]
@@ -202,19 +202,19 @@ func (k *talk) endCaller() {
 }
 
 // storedAt makes a large value of an object at a site.
-func storedAt(s *site, id raygo.ObjectID) msg.Value {
+func storedAt(s *site, id model.ObjectID) msg.Value {
 	s.store[id] = true
 	return msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}
 }
 
 // wantValue gives the caller a moment to get results.
-func (k *talk) wantValue(ids ...raygo.ObjectID) {
+func (k *talk) wantValue(ids ...model.ObjectID) {
 	k.t.Helper()
 	k.run(100 * time.Millisecond)
 	k.near.all(ids)
 }
 
-func (k *talk) wantFailure(id raygo.ObjectID, code raygo.Code) {
+func (k *talk) wantFailure(id model.ObjectID, code model.Code) {
 	k.t.Helper()
 	k.run(100 * time.Millisecond)
 	if v := k.near.values[id]; v.Kind != msg.Failed || v.Code != code {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,7 +16,7 @@ func TestJobsPastTheBound(t *testing.T) {
 	tw := newCluster(t, 3, 1)
 	tw.quick = true
 	a, b, other := tw.sites[0], tw.sites[1], tw.sites[2]
-	job := func(n int) raygo.JobID { return raygo.JobID{255, byte(n >> 8), byte(n)} }
+	job := func(n int) model.JobID { return model.JobID{255, byte(n >> 8), byte(n)} }
 	for n := range maxTheirJobs + 100 {
 		b.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: job(n)}})
 	}
@@ -27,8 +27,8 @@ func TestJobsPastTheBound(t *testing.T) {
 		t.Fatalf("%d were counted as past the bound", n)
 	}
 	a.start()
-	cl := a.define("f", &kind{run: 10 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+	cl := a.define("f", &kind{run: 10 * time.Millisecond}, opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 20 {
 		ids = append(ids, a.submit(cl))
 		tw.run(300 * time.Millisecond)

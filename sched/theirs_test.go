@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -19,7 +19,7 @@ func TestProcsPastTheBound(t *testing.T) {
 	tw.run(time.Second)
 	b.attach(a.job)
 	tw.quick = true
-	proc := func(n int) raygo.ProcID { return raygo.ProcID(uint64(b.tag)<<32 | uint64(1<<20+n)) }
+	proc := func(n int) model.ProcID { return model.ProcID(uint64(b.tag)<<32 | uint64(1<<20+n)) }
 	for n := range maxTheirProcs + 99 {
 		a.step(&msg.Received{From: b.id, Msg: &msg.ProcJoined{Proc: proc(n), Job: a.job}})
 	}
@@ -35,22 +35,22 @@ func TestProcsPastTheBound(t *testing.T) {
 	cl := b.define("g", &kind{run: time.Millisecond}, opts())
 	x, y := b.submit(cl), b.submit(gen).Task()
 	b.take(kept)
-	z := raygo.NewTaskID(a.job, a.driver, 77)
+	z := model.NewTaskID(a.job, a.driver, 77)
 	b.step(&msg.StreamOpen{Proc: b.driver, Task: z})
 	b.outcome[5] = 99
 	b.step(&msg.Cancel{Request: 5, Proc: b.driver, Task: kept.Task()})
 	tw.run(time.Second)
-	for _, id := range []raygo.ObjectID{x, kept} {
-		if v := b.values[id]; v.Kind != msg.Failed || v.Code != raygo.CodeQueueFull {
+	for _, id := range []model.ObjectID{x, kept} {
+		if v := b.values[id]; v.Kind != msg.Failed || v.Code != model.CodeQueueFull {
 			t.Errorf("%s: %+v", id, v)
 		}
 	}
-	for _, id := range []raygo.TaskID{y, z} {
-		if st := b.streams[id]; st == nil || !st.Ended || st.Failure.Code != raygo.CodeQueueFull {
+	for _, id := range []model.TaskID{y, z} {
+		if st := b.streams[id]; st == nil || !st.Ended || st.Failure.Code != model.CodeQueueFull {
 			t.Errorf("stream of %s: %+v", id, st)
 		}
 	}
-	if b.outcome[5] != raygo.CancelUnreachable {
+	if b.outcome[5] != model.CancelUnreachable {
 		t.Errorf("cancel: %v", b.outcome[5])
 	}
 	a.step(&msg.Received{From: b.id, Msg: &msg.ProcLeft{Proc: proc(0)}})
@@ -58,5 +58,5 @@ func TestProcsPastTheBound(t *testing.T) {
 	b.take(kept)
 	x = b.submit(b.define("again", &kind{run: time.Millisecond}, opts()))
 	tw.run(time.Second)
-	b.all([]raygo.ObjectID{kept, x})
+	b.all([]model.ObjectID{kept, x})
 }

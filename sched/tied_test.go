@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // newHost has a detached counter at site 1, whose program runs there too.
 func newHost(t *testing.T) (c *counters, owner *site, call func()) {
-	c = newCountersWith(t, raygo.ActorOptions{KeepAlive: true}, func(first *site) *site {
+	c = newCountersWith(t, model.ActorOptions{KeepAlive: true}, func(first *site) *site {
 		owner = first.tw.sites[1].start()
 		owner.step(&msg.StartLog{Job: owner.job})
 		return owner
@@ -75,7 +75,7 @@ func TestOnlyCallsOfADetachedActorWaitForSilentFollowers(t *testing.T) {
 	call()
 	task := owner.submit(owner.define("f", &kind{run: time.Millisecond}, opts()))
 	c.run(20 * time.Second)
-	owner.all([]raygo.ObjectID{task})
+	owner.all([]model.ObjectID{task})
 	if len(c.history) != 0 || !strings.Contains(strings.Join(owner.warns, ""), "detached actors wait") {
 		t.Errorf("the actor has answered %v, and the program is told %q", c.history, owner.warns)
 	}
@@ -98,7 +98,7 @@ func TestTheOtherCallsOfAProgramWithADetachedActorStayOutOfItsLog(t *testing.T) 
 	for range tasks {
 		id := owner.submit(cl)
 		c.run(time.Millisecond)
-		owner.step(&msg.Release{Proc: owner.driver, Objects: []raygo.ObjectID{id}})
+		owner.step(&msg.Release{Proc: owner.driver, Objects: []model.ObjectID{id}})
 	}
 	call()
 	c.wantLast(count{n: 1})
@@ -127,7 +127,7 @@ func TestASilenceCostsNoTaskWithoutRetries(t *testing.T) {
 		pinned := onPeer(other)
 		pinned.MaxRetries, pinned.Strategy.Soft = 0, false
 		cl := owner.define("f", &kind{run: 5 * time.Second}, pinned)
-		ids := []raygo.ObjectID{owner.submit(cl), owner.submit(cl)}
+		ids := []model.ObjectID{owner.submit(cl), owner.submit(cl)}
 		tw.run(time.Second)
 		tw.cut(owner, other, 59*time.Second)
 		ids = append(ids, owner.submit(cl))

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,9 +14,9 @@ func TestAHandoverAtAnyMomentRunsEachTaskOnce(t *testing.T) {
 	for i := range 60 {
 		tw := newCluster(t, 1+i%4, 2)
 		laptop := startOnLaptop(tw.sites[0])
-		noRetries := opts(func(o *raygo.Options) { o.MaxRetries = 0 })
+		noRetries := opts(func(o *model.Options) { o.MaxRetries = 0 })
 		cl := laptop.define("f", &kind{run: 2 * time.Millisecond}, noRetries)
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		for n := range 100 {
 			ids = append(ids, laptop.submit(cl))
 			if n >= i {
@@ -46,7 +46,7 @@ func TestAnOwnerThatDrainsLosesNoAnswerOfItsProcesses(t *testing.T) {
 		first := tw.sites[0].startDetached()
 		tw.run(time.Second)
 		cl := first.define("f", &kind{run: time.Duration(1+i) * time.Millisecond}, opts())
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		for range 200 {
 			ids = append(ids, first.submit(cl))
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -59,7 +59,7 @@ func TestAProgramOutlivesThePeerThatItsJobIsBeingHandedTo(t *testing.T) {
 		tw := newCluster(t, 2, 2)
 		laptop := startOnLaptop(tw.sites[0])
 		cl := laptop.define("f", &kind{run: time.Second}, opts())
-		ids := []raygo.ObjectID{laptop.submit(cl)}
+		ids := []model.ObjectID{laptop.submit(cl)}
 		tw.run(100 * time.Millisecond)
 		next := tw.site(laptop.c.Logs()[0].Successors[0])
 		laptop.handOver()
@@ -95,14 +95,14 @@ func TestATasksCallOfAnActorDoesNotTravelToTheLaptop(t *testing.T) {
 		actor := laptop.submit(laptop.define("new", &kind{do: func(s *site, e *msg.Execute) {
 			delete(s.queues, e.Worker)
 			s.step(&msg.Yield{Worker: e.Worker, Task: e.Task, Award: e.Award, Outcome: msg.Outcome{Value: inline("")}})
-		}}, actorOpts(0, raygo.ActorOptions{NeedsCPU: true}))).Task()
+		}}, actorOpts(0, model.ActorOptions{NeedsCPU: true}))).Task()
 		tw.run(time.Second)
 		at.attach(laptop.job) // A process there is to the core what a task's worker is.
 		tw.run(time.Second)
-		call := raygo.NewTaskID(at.job, at.driver, 1)
+		call := model.NewTaskID(at.job, at.driver, 1)
 		at.step(&msg.Submit{
 			Task: call, Class: at.define("m", &kind{}, methodOpts(0)), Proc: at.driver,
-			Nested: []raygo.ObjectID{handleOf(actor)},
+			Nested: []model.ObjectID{handleOf(actor)},
 		})
 		tw.run(laptop.far / 2)
 		if v := at.values[call.Object(0)]; v.Kind != msg.Inline {
@@ -115,7 +115,7 @@ func TestBundlesGoToALaptopOnlyWhenTheOthersAreFull(t *testing.T) {
 	tw := newCluster(t, 1, 2)
 	laptop := tw.add("laptop", 4, nil, func(c *Config) { c.Transient = true }).start()
 	for _, want := range []string{"p0", "laptop"} {
-		id := laptop.reserve(raygo.GroupPack, 1, 2)
+		id := laptop.reserve(model.GroupPack, 1, 2)
 		tw.run(time.Second)
 		if at := laptop.groupView(id).At[0]; at != want {
 			t.Errorf("a bundle is at %q, want %s", at, want)

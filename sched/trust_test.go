@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/owner"
 )
@@ -15,8 +15,8 @@ func TestTasksThatAPeerLoses(t *testing.T) {
 	tw := newCluster(t, 3, 2)
 	a, liar := tw.sites[0].start(), tw.sites[1]
 	liar.loses = true
-	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts(strategy(raygo.Strategy{Kind: raygo.StrategySpread})))
-	var ids []raygo.ObjectID
+	cl := a.define("f", &kind{run: 100 * time.Millisecond}, opts(strategy(model.Strategy{Kind: model.StrategySpread})))
+	var ids []model.ObjectID
 	for range 12 {
 		ids = append(ids, a.submit(cl))
 	}
@@ -42,7 +42,7 @@ func TestAPeerThatAnswersLateGetsTasksAgain(t *testing.T) {
 	}
 	slow.far = 0
 	tw.run(10 * time.Minute)
-	a.all([]raygo.ObjectID{first})
+	a.all([]model.ObjectID{first})
 }
 
 // A peer that denies what it has made gets no more tasks, so that somebody else
@@ -52,14 +52,14 @@ func TestObjectsThatAPeerDenies(t *testing.T) {
 	a, liar := tw.sites[0].start(), tw.sites[1]
 	liar.denies = true
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(
-		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: liar.id, Soft: true}),
-		func(o *raygo.Options) { o.MaxRetries = -1 }))
+		strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: liar.id, Soft: true}),
+		func(o *model.Options) { o.MaxRetries = -1 }))
 	x := a.submit(cl)
 	use := a.submit(a.define("use", &kind{run: time.Millisecond}, onPeer(tw.sites[2])), a.submit(cl))
 	tw.run(100 * time.Millisecond)
 	a.want(x)
 	tw.run(30 * time.Second)
-	a.all([]raygo.ObjectID{x, use})
+	a.all([]model.ObjectID{x, use})
 	if liar.ran > 2*owner.MaxDenied+2 {
 		t.Fatalf("the peer that denies ran %d tasks", liar.ran)
 	}
@@ -74,8 +74,8 @@ func TestAPeerThatLostObjectsIsTriedAgain(t *testing.T) {
 	a, b := tw.sites[0].start(), tw.sites[1]
 	b.denies = true
 	cl := a.define("f", &kind{run: time.Millisecond, big: 1 << 20}, opts(
-		strategy(raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: b.id}),
-		func(o *raygo.Options) { o.MaxRetries = -1 }))
+		strategy(model.Strategy{Kind: model.StrategyAffinity, Peer: b.id}),
+		func(o *model.Options) { o.MaxRetries = -1 }))
 	x := a.submit(cl)
 	tw.run(100 * time.Millisecond)
 	a.want(x)
@@ -85,7 +85,7 @@ func TestAPeerThatLostObjectsIsTriedAgain(t *testing.T) {
 	}
 	b.denies = false
 	tw.run(time.Minute)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 }
 
 // What only takes long is not taken for lost.
@@ -93,7 +93,7 @@ func TestLongTasksAreNotLost(t *testing.T) {
 	tw := newCluster(t, 2, 2)
 	a, b := tw.sites[0].start(), tw.sites[1]
 	cl := a.define("f", &kind{run: 10 * time.Minute}, onPeer(b))
-	ids := []raygo.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
+	ids := []model.ObjectID{a.submit(cl), a.submit(cl), a.submit(cl)}
 	tw.run(time.Hour)
 	a.all(ids)
 	if b.ran != 3 {

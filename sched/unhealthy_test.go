@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -25,7 +25,7 @@ func (s *site) failStart(e *msg.StartWorker) {
 	s.tw.after(after, func() { s.step(&msg.WorkerFailed{Worker: e.Worker, Reason: reason}) })
 }
 
-func (s *site) calls(cl msg.ClassID, n int) (ids []raygo.ObjectID) {
+func (s *site) calls(cl msg.ClassID, n int) (ids []model.ObjectID) {
 	for range n {
 		ids = append(ids, s.submit(cl))
 	}
@@ -33,7 +33,7 @@ func (s *site) calls(cl msg.ClassID, n int) (ids []raygo.ObjectID) {
 }
 
 // outcomes counts the results that the driver has.
-func (s *site) outcomes(ids []raygo.ObjectID) (ok, failed int) {
+func (s *site) outcomes(ids []model.ObjectID) (ok, failed int) {
 	for _, id := range ids {
 		switch s.values[id].Kind {
 		case msg.None:
@@ -46,14 +46,14 @@ func (s *site) outcomes(ids []raygo.ObjectID) (ok, failed int) {
 	return ok, failed
 }
 
-func (s *site) expectOutcomes(ids []raygo.ObjectID, ok, failed int) {
+func (s *site) expectOutcomes(ids []model.ObjectID, ok, failed int) {
 	s.tw.t.Helper()
 	if gotOK, gotFailed := s.outcomes(ids); gotOK != ok || gotFailed != failed {
 		s.tw.t.Fatalf("%d tasks have finished and %d failed, want %d and %d", gotOK, gotFailed, ok, failed)
 	}
 }
 
-func noRetries(o *raygo.Options) { o.MaxRetries = 0 }
+func noRetries(o *model.Options) { o.MaxRetries = 0 }
 
 // 120 tasks of a second take three healthy peers with four CPUs ten seconds.
 func TestABrokenPeerCostsOnlyItsCapacity(t *testing.T) {
@@ -125,7 +125,7 @@ func TestTasksFailWhenEveryPeerHasRefused(t *testing.T) {
 		tw.run(tc.within)
 		a.expectOutcomes(ids, 0, tc.tasks)
 		why := a.values[ids[0]].Failure
-		if why.Code != raygo.CodeSetup ||
+		if why.Code != model.CodeSetup ||
 			!strings.Contains(why.Message, "p1: its worker could not be set up: no space") ||
 			!strings.Contains(why.Message, fmt.Sprintf("p0 and %d more", tc.peers-2)) {
 			t.Errorf("the failure is %v", why)
@@ -183,7 +183,7 @@ func TestTasksFailWhenTheOnlyHealthyPeerDies(t *testing.T) {
 func TestWorkersThatRunAreUsed(t *testing.T) {
 	tw := newCluster(t, 1, 2)
 	a := tw.sites[0].start()
-	f := a.define("f", &kind{run: time.Second}, opts(func(o *raygo.Options) { o.CPU = raygo.Unit / 2 }))
+	f := a.define("f", &kind{run: time.Second}, opts(func(o *model.Options) { o.CPU = model.Unit / 2 }))
 	tw.run(time.Second)
 	a.broken = "cannot fork"
 	ids := a.calls(f, 20)
@@ -200,9 +200,9 @@ func lacking(run time.Duration, at ...*site) *kind {
 		}
 		s.tw.after(100*time.Microsecond, func() {
 			s.over(&msg.Result{
-				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: raygo.StatusFailed,
-				Outcomes: []msg.Outcome{{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "ImportError"))}},
-				Refusal:  raygo.Fail(raygo.CodeSetup, "no module named x"),
+				Worker: e.Worker, Task: e.Task, Award: e.Award, Status: model.StatusFailed,
+				Outcomes: []msg.Outcome{{Value: msg.Fail(model.Fail(model.CodeApp, "ImportError"))}},
+				Refusal:  model.Fail(model.CodeSetup, "no module named x"),
 			})
 		})
 	}}
@@ -234,7 +234,7 @@ func TestAPeerLacksAModule(t *testing.T) {
 			tw.run(16 * run)
 			a.expectOutcomes(ids, 30-tc.failed, tc.failed)
 			for _, id := range ids {
-				if v := a.values[id]; v.Kind == msg.Failed && v.Code != raygo.CodeApp {
+				if v := a.values[id]; v.Kind == msg.Failed && v.Code != model.CodeApp {
 					t.Fatalf("a task has not its own error: %v", v.Failure)
 				}
 			}
@@ -251,7 +251,7 @@ func TestOneTaskLacksAModuleEverywhere(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	a := tw.sites[0].start()
 	tw.sites[1].broken = "no such file"
-	var bad raygo.ObjectID
+	var bad model.ObjectID
 	f := a.define("f", &kind{do: func(s *site, e *msg.Execute) {
 		if e.Task == bad.Task() {
 			lacking(0, s).do(s, e)
@@ -263,7 +263,7 @@ func TestOneTaskLacksAModuleEverywhere(t *testing.T) {
 	bad = ids[5]
 	tw.run(6 * time.Second)
 	a.expectOutcomes(ids, 499, 1)
-	if v := a.values[bad]; v.Code != raygo.CodeApp {
+	if v := a.values[bad]; v.Code != model.CodeApp {
 		t.Errorf("it has not its own error: %v", v.Failure)
 	}
 }

@@ -5,20 +5,20 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-func withCheckpoints(o *raygo.Options) { o.MaxRetries, o.Actor.Checkpoint = -1, true }
+func withCheckpoints(o *model.Options) { o.MaxRetries, o.Actor.Checkpoint = -1, true }
 
 // newCode defines the class whose calls ask for an actor to be upgraded.
-func (k *talk) newCode(actor raygo.TaskID, name string) msg.ClassID {
-	o := actorOpts(-1, raygo.ActorOptions{Checkpoint: true, Name: name})
-	o.Env = map[string]string{raygo.UpgradeVariable: actor.String()}
+func (k *talk) newCode(actor model.TaskID, name string) msg.ClassID {
+	o := actorOpts(-1, model.ActorOptions{Checkpoint: true, Name: name})
+	o.Env = map[string]string{model.UpgradeVariable: actor.String()}
 	return k.owner.define(k.owner.newName(), idleActor, o)
 }
 
-func (k *talk) wantRefusal(id raygo.ObjectID, text string) {
+func (k *talk) wantRefusal(id model.ObjectID, text string) {
 	k.t.Helper()
 	k.run(100 * time.Millisecond)
 	if f := k.owner.values[id].Failure; f == nil || !strings.Contains(f.Message, text) {
@@ -39,8 +39,8 @@ func TestTheRequestsForOneUpgradeAreBoundedAndCounted(t *testing.T) {
 func TestARefusedUpgradeSaysWhy(t *testing.T) {
 	k := newTalk(t)
 	saving, killed := k.actorAt(k.far, withCheckpoints), k.actorAt(k.far, withCheckpoints)
-	k.driver.submit(k.owner.define("kill", nil, raygo.Options{
-		NumReturns: 1, Request: &raygo.Request{Op: raygo.OpKillActor},
+	k.driver.submit(k.owner.define("kill", nil, model.Options{
+		NumReturns: 1, Request: &model.Request{Op: model.OpKillActor},
 	}), on(killed))
 	k.run(time.Second)
 	k.wantRefusal(k.driver.submit(k.newCode(k.driver.nextID(), "")), "actor")
@@ -58,14 +58,14 @@ func TestAnUpgradeOutlastsABrokenLinkToItsActor(t *testing.T) {
 			k.unlink(k.far, k.owner, outage)
 		}
 		k.run(2 * time.Second)
-		if k.far.credits[actor] != raygo.AskLastCheckpoint {
+		if k.far.credits[actor] != model.AskLastCheckpoint {
 			t.Fatal("the actor was not asked for its last checkpoint")
 		}
-		e, last := k.far.execs[actor], msg.Outcome{Index: raygo.LastCheckpointIndex, Value: inline("state")}
+		e, last := k.far.execs[actor], msg.Outcome{Index: model.LastCheckpointIndex, Value: inline("state")}
 		oldCode := k.far.names[e.Class]
 		k.far.step(&msg.Yield{Worker: e.Worker, Task: actor, Award: e.Award, Outcome: last})
 		k.run(20 * time.Second)
-		k.owner.all([]raygo.ObjectID{id})
+		k.owner.all([]model.ObjectID{id})
 		if s := k.where[actor]; s.names[s.execs[actor].Class] == oldCode {
 			t.Error("the actor has its old code")
 		}

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // JobView is a job's counts.
 type JobView struct {
-	ID       raygo.JobID
+	ID       model.JobID
 	Detached bool
 
 	// KeptAlive counts the job's detached actors and placement groups.
@@ -138,13 +138,13 @@ func (cl *classHere) backlog() msg.Backlog {
 }
 
 // Shape is what a task asks for, for people.
-func Shape(o *raygo.Options) map[string]float64 {
-	m := map[string]float64{raygo.CPU: o.CPU.Float()}
+func Shape(o *model.Options) map[string]float64 {
+	m := map[string]float64{model.CPU: o.CPU.Float()}
 	if o.GPU > 0 {
-		m[raygo.GPU] = o.GPU.Float()
+		m[model.GPU] = o.GPU.Float()
 	}
 	if o.Memory > 0 {
-		m[raygo.Memory] = float64(o.Memory)
+		m[model.Memory] = float64(o.Memory)
 	}
 	for name, q := range o.Custom {
 		m[name] = q.Float()
@@ -290,7 +290,7 @@ func (c *Core) Actors() (all []msg.Actor) {
 }
 
 // Actor is one of Actors.
-func (c *Core) Actor(id raygo.TaskID) (v msg.Actor, ok bool) {
+func (c *Core) Actor(id model.TaskID) (v msg.Actor, ok bool) {
 	o := c.ownerOf(id.Job())
 	if o == nil || o.State.Actor(id) == nil {
 		return v, false

@@ -3,14 +3,14 @@ package sched
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // ObjectView is an object as lists show it.
 type ObjectView struct {
-	ID    raygo.ObjectID
+	ID    model.ObjectID
 	Value msg.Value
 	// Refs, TaskPins and Contained count what keeps the object: see job.Object.
 	Refs      int
@@ -43,7 +43,7 @@ func (c *Core) Objects(f func(*ObjectView) bool) {
 	goOn := true
 	show := func(o *job.Object) bool {
 		v.show(o)
-		isValue := o.ID.Index() != raygo.StreamIndex && o.ID.Index() != raygo.HandleIndex
+		isValue := o.ID.Index() != model.StreamIndex && o.ID.Index() != model.HandleIndex
 		goOn = !isValue || !o.Needed() || f(&v)
 		return goOn
 	}
@@ -58,7 +58,7 @@ func (c *Core) Objects(f func(*ObjectView) bool) {
 }
 
 // object finds an object of a job that this peer owns, or one that is private to this peer.
-func (c *Core) object(id raygo.ObjectID) *job.Object {
+func (c *Core) object(id model.ObjectID) *job.Object {
 	j := c.jobs[id.Job()]
 	if j == nil {
 		return nil
@@ -73,7 +73,7 @@ func (c *Core) object(id raygo.ObjectID) *job.Object {
 }
 
 // Object is one object that is needed.
-func (c *Core) Object(id raygo.ObjectID) (v ObjectView, ok bool) {
+func (c *Core) Object(id model.ObjectID) (v ObjectView, ok bool) {
 	o := c.object(id)
 	ok = o != nil && o.Needed()
 	if ok {
@@ -83,7 +83,7 @@ func (c *Core) Object(id raygo.ObjectID) (v ObjectView, ok bool) {
 }
 
 // ArgumentsOf are the objects that a task was given, as far as this peer still knows them.
-func (c *Core) ArgumentsOf(id raygo.TaskID) []raygo.ObjectID {
+func (c *Core) ArgumentsOf(id model.TaskID) []model.ObjectID {
 	if o := c.ownerOf(id.Job()); o != nil && o.State.CallOf(id) != nil {
 		return slices.Clone(o.State.CallOf(id).Deps)
 	}
@@ -91,7 +91,7 @@ func (c *Core) ArgumentsOf(id raygo.TaskID) []raygo.ObjectID {
 }
 
 // ResultsOf are the first objects that a task makes, without those that nobody needs any more.
-func (c *Core) ResultsOf(id raygo.TaskID, most uint32) (ids []raygo.ObjectID) {
+func (c *Core) ResultsOf(id model.TaskID, most uint32) (ids []model.ObjectID) {
 	for i := range most {
 		if _, ok := c.Object(id.Object(i)); ok {
 			ids = append(ids, id.Object(i))
@@ -101,7 +101,7 @@ func (c *Core) ResultsOf(id raygo.TaskID, most uint32) (ids []raygo.ObjectID) {
 }
 
 // HoldersOf are the peers that have a copy of a stored object's bytes.
-func (c *Core) HoldersOf(id raygo.ObjectID) []string {
+func (c *Core) HoldersOf(id model.ObjectID) []string {
 	if o := c.object(id); o != nil && o.Bytes() != nil {
 		return o.Bytes().Source().Holders
 	}
@@ -118,7 +118,7 @@ func (c *Core) SoleAt(peer string) (n int) {
 }
 
 // SoleOf is SoleAt for this peer, and for one of its jobs.
-func (c *Core) SoleOf(id raygo.JobID) int {
+func (c *Core) SoleOf(id model.JobID) int {
 	if o := c.ownerOf(id); o != nil {
 		return o.SoleAt(c.cfg.Self)
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -139,13 +139,13 @@ func (c *Core) Unplaced(p Part, f func(*TaskView)) {
 }
 
 // HasEnded reports whether this peer owns a task's job, and the task is not among its unfinished ones.
-func (c *Core) HasEnded(id raygo.TaskID) bool {
+func (c *Core) HasEnded(id model.TaskID) bool {
 	o := c.ownerOf(id.Job())
 	return o != nil && o.State.Task(id) == nil
 }
 
 // Task is one unfinished task, with its demand and the reason why it is where it is.
-func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
+func (c *Core) Task(id model.TaskID) (v TaskView, ok bool) {
 	j := c.liveJob(id.Job())
 	if j == nil {
 		return v, false
@@ -164,7 +164,7 @@ func (c *Core) Task(id raygo.TaskID) (v TaskView, ok bool) {
 		return TaskView{}, false
 	}
 	worker, _ := j.run.Process(id)
-	if p := c.procs[worker]; v.State == raygo.RunningInWait && p != nil && p.isHalted() {
+	if p := c.procs[worker]; v.State == model.RunningInWait && p != nil && p.isHalted() {
 		v.Reason = fmt.Sprintf("it runs in process %d, and is blocked on making a call: "+
 			"its job has reached its limit of unfinished calls or argument bytes", v.PID)
 	}
@@ -180,21 +180,21 @@ func (p *proc) isHalted() bool {
 }
 
 // Explain is the last decision about a task, if it was not simply started here.
-func (c *Core) Explain(id raygo.TaskID) (Decision, bool) { return c.placer.Explain(id) }
+func (c *Core) Explain(id model.TaskID) (Decision, bool) { return c.placer.Explain(id) }
 
 // RunsNow is the task that a worker executes, if any.
-func (c *Core) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, attempt uint32) {
+func (c *Core) RunsNow(id msg.WorkerID) (task model.TaskID, function string, attempt uint32) {
 	return c.exec.RunsNow(id)
 }
 
 // IsAheadOfReader reports whether a generator at this peer is making an item that its reader has not reached.
-func (c *Core) IsAheadOfReader(item raygo.ObjectID) bool {
+func (c *Core) IsAheadOfReader(item model.ObjectID) bool {
 	j := c.liveJob(item.Job())
 	return j != nil && j.run.IsAheadOfReader(item)
 }
 
 // Callers has one of the calls that a worker's actor runs for each process that made some.
-func (c *Core) Callers(id msg.WorkerID) []raygo.TaskID { return c.exec.Callers(id) }
+func (c *Core) Callers(id msg.WorkerID) []model.TaskID { return c.exec.Callers(id) }
 
 // ClassCount is how many unfinished tasks a class has, of those with the same Rerun and Keeper in their views.
 type ClassCount struct {
@@ -204,7 +204,7 @@ type ClassCount struct {
 	Keeper   string
 
 	// States counts the tasks at this peer by their state, and Away those at other peers by peer.
-	States [raygo.Finished]int
+	States [model.Finished]int
 	Away   map[string]int
 
 	// Ran is the sum of the times that the tasks in state Running have run so far.
@@ -236,12 +236,12 @@ func (c *Core) Census(now time.Time) (all []ClassCount) {
 		for i := 0; j.own != nil && i < len(j.classes); i++ {
 			if pending, ready := j.classes[i].own.Counts(); pending > 0 {
 				n := count(kind{class: j.classes[i].spec.Class})
-				n.States[raygo.PendingArgsAvail], n.States[raygo.PendingNodeAssignment] = pending-ready, ready
+				n.States[model.PendingArgsAvail], n.States[model.PendingNodeAssignment] = pending-ready, ready
 			}
 		}
 		for v := range j.given {
 			if !v.Foreign {
-				count(kind{class: v.Class}).States[raygo.PendingArgsAvail]-- // where it was counted at first
+				count(kind{class: v.Class}).States[model.PendingArgsAvail]-- // where it was counted at first
 			}
 			count(kind{v.Class, v.Rerun, v.Keeper}).addGiven(v, now)
 		}
@@ -271,7 +271,7 @@ func (n *ClassCount) addGiven(v *TaskView, now time.Time) {
 	default:
 		n.Away[v.Peer]++
 	}
-	if v.State == raygo.Running {
+	if v.State == model.Running {
 		n.Ran += max(0, now.Sub(v.Started))
 	}
 }

@@ -3,7 +3,7 @@ package sched
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -59,7 +59,7 @@ func (a *Activity) noteScript(j *jobHere, script *job.Task) {
 }
 
 // Activity describes a job, if this peer owns it.
-func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
+func (c *Core) Activity(id model.JobID) (a Activity, owned bool) {
 	j := c.liveJob(id)
 	if j == nil || j.own == nil {
 		return a, false
@@ -79,7 +79,7 @@ func (c *Core) Activity(id raygo.JobID) (a Activity, owned bool) {
 			a.Elsewhere[t.At]++
 		default:
 			state := j.own.View(t).State
-			a.Working = a.Working || state != raygo.RunningInGet && state != raygo.RunningInWait
+			a.Working = a.Working || state != model.RunningInGet && state != model.RunningInWait
 		}
 	}
 	for _, g := range s.Groups() {
@@ -114,7 +114,7 @@ func (j *jobHere) queuedInGroups() (largest executor.Demand) {
 }
 
 // OpenAt lists the linked peers that were told of a job of this peer. Only they can have its tasks and objects.
-func (c *Core) OpenAt(id raygo.JobID) (peers []string) {
+func (c *Core) OpenAt(id model.JobID) (peers []string) {
 	for _, p := range c.peerOrder {
 		if p.opened[id] {
 			peers = append(peers, p.id)

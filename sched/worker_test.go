@@ -4,18 +4,18 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // aheadSim is a machine with one CPU whose class is known to be short, so that
 // n tasks are sent to its worker at once.
-func aheadSim(t *testing.T, n int) (*sim, []raygo.TaskID) {
+func aheadSim(t *testing.T, n int) (*sim, []model.TaskID) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
 	first := s.submit(cl)
 	e := s.exec(first)
-	var ts []raygo.TaskID
+	var ts []model.TaskID
 	for range n {
 		ts = append(ts, s.submit(cl))
 	}
@@ -34,10 +34,10 @@ func aheadSim(t *testing.T, n int) (*sim, []raygo.TaskID) {
 // when the process dies.
 func TestSentAhead(t *testing.T) {
 	s, ts := aheadSim(t, 6)
-	s.expect("running", s.state(ts[0]), raygo.Running)
-	s.expect("ahead", s.state(ts[1]), raygo.SubmittedToWorker)
+	s.expect("running", s.state(ts[0]), model.Running)
+	s.expect("ahead", s.state(ts[1]), model.SubmittedToWorker)
 	s.ok(ts[0], "v")
-	s.expect("next", s.state(ts[1]), raygo.Running)
+	s.expect("next", s.state(ts[1]), model.Running)
 	e := s.exec(ts[1])
 	s.tick(21 * time.Millisecond) // more than twice what the last one took
 	s.expect("recall", len(find[*msg.Recall](s.all)), 1)
@@ -47,17 +47,17 @@ func TestSentAhead(t *testing.T) {
 			{Task: ts[4], Award: 99},
 		},
 	})
-	s.expect("the one that has begun stays", s.state(ts[1]), raygo.Running)
-	s.expect("given back", s.state(ts[2]), raygo.PendingNodeAssignment)
+	s.expect("the one that has begun stays", s.state(ts[1]), model.Running)
+	s.expect("given back", s.state(ts[2]), model.PendingNodeAssignment)
 	delete(s.running, ts[2])
 	delete(s.running, ts[3])
 	s.crash(e.Worker, "signal 11")
-	attempts := map[raygo.TaskID]uint32{}
+	attempts := map[model.TaskID]uint32{}
 	for _, id := range ts[1:] {
 		v, _ := s.c.Task(id)
 		attempts[id] = v.Attempt
 	}
-	s.expect("attempts", attempts, map[raygo.TaskID]uint32{ts[1]: 1, ts[2]: 0, ts[3]: 0, ts[4]: 0, ts[5]: 0})
+	s.expect("attempts", attempts, map[model.TaskID]uint32{ts[1]: 1, ts[2]: 0, ts[3]: 0, ts[4]: 0, ts[5]: 0})
 	for range 5 {
 		for _, id := range ts[1:] {
 			if s.running[id] != nil {
@@ -71,7 +71,7 @@ func TestSentAhead(t *testing.T) {
 // behaviour 22
 func TestMaxCalls(t *testing.T) {
 	s := newSim(t, 1)
-	cl := s.define(opts(func(o *raygo.Options) { o.MaxCalls = 2 }))
+	cl := s.define(opts(func(o *model.Options) { o.MaxCalls = 2 }))
 	on := map[msg.WorkerID]int{}
 	for range 6 {
 		a := s.submit(cl)
@@ -88,15 +88,15 @@ func TestMaxCalls(t *testing.T) {
 // those that hold refs stay
 func TestIdle(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.WorkerIdle = time.Minute })
-	none := s.define(opts(func(o *raygo.Options) { o.CPU = 0 }))
-	var ts []raygo.TaskID
+	none := s.define(opts(func(o *model.Options) { o.CPU = 0 }))
+	var ts []model.TaskID
 	for range 6 {
 		ts = append(ts, s.submit(none))
 	}
 	s.expect("workers", len(s.procs), 6)
 	keeper := s.exec(ts[0]).Worker
 	s.one(&msg.Put{
-		Object: raygo.NewTaskID(s.job, s.procs[keeper], 1).Object(0), Proc: s.procs[keeper], Value: inline("v"),
+		Object: model.NewTaskID(s.job, s.procs[keeper], 1).Object(0), Proc: s.procs[keeper], Value: inline("v"),
 	})
 	for _, id := range ts {
 		s.ok(id, "v")
@@ -118,7 +118,7 @@ func TestAJobKeepsItsLatestWorkersUntilMemoryIsShort(t *testing.T) {
 	s := newSim(t, 2)
 	var used []msg.WorkerID
 	for _, model := range []string{"a", "b", "c"} {
-		task := s.submit(s.define(opts(func(o *raygo.Options) { o.Env = map[string]string{"MODEL": model} })))
+		task := s.submit(s.define(opts(func(o *model.Options) { o.Env = map[string]string{"MODEL": model} })))
 		used = append(used, s.exec(task).Worker)
 		s.ok(task, "v")
 		s.tick(time.Hour)
@@ -133,8 +133,8 @@ func TestAJobKeepsItsLatestWorkersUntilMemoryIsShort(t *testing.T) {
 func TestAParkedWorkerLeavesItsGPUToAnother(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.Resources.GPUIDs = []string{"0"} })
 	for _, model := range []string{"a", "b"} {
-		task := s.submit(s.define(opts(func(o *raygo.Options) {
-			o.GPU, o.Env = raygo.Unit, map[string]string{"MODEL": model}
+		task := s.submit(s.define(opts(func(o *model.Options) {
+			o.GPU, o.Env = model.Unit, map[string]string{"MODEL": model}
 		})))
 		s.tick(time.Hour)
 		s.expect("workers while it runs", len(s.procs), 1)
@@ -151,7 +151,7 @@ func TestWorkersAheadOfNeedAtAnExecutor(t *testing.T) {
 	a, b := tw.sites[0].start(), tw.sites[1]
 	x := a.submit(a.define("f", &kind{run: 10 * time.Millisecond}, onPeer(b)))
 	tw.run(30 * time.Second)
-	a.all([]raygo.ObjectID{x})
+	a.all([]model.ObjectID{x})
 	if n := len(b.c.Workers()); n != 4 {
 		t.Fatalf("after a task of a job there are %d workers for it on 4 CPUs", n)
 	}
@@ -180,7 +180,7 @@ func TestWarmWorkersOfManyJobsAreBounded(t *testing.T) {
 func TestSetupFails(t *testing.T) {
 	s := newSim(t, 4)
 	s.held = true
-	bad := s.define(opts(func(o *raygo.Options) { o.Env = map[string]string{"A": "1"} }))
+	bad := s.define(opts(func(o *model.Options) { o.Env = map[string]string{"A": "1"} }))
 	good := s.define(opts())
 	a, b, queued := s.submit(bad), s.submit(bad), s.submit(bad)
 	g := s.submit(good)
@@ -195,8 +195,8 @@ func TestSetupFails(t *testing.T) {
 			}
 		}
 	}
-	for _, id := range []raygo.TaskID{a, b, queued} {
-		v := s.failed(id.Object(0), raygo.CodeSetup)
+	for _, id := range []model.TaskID{a, b, queued} {
+		v := s.failed(id.Object(0), model.CodeSetup)
 		s.expect("says why", v.Failure.Message, "its worker could not be set up: no such file")
 	}
 	if tries < 3 || tries > 12 || len(s.warns) == 0 {
@@ -210,8 +210,8 @@ func TestSetupFails(t *testing.T) {
 func TestSetupFailsForOneAmountOfMemory(t *testing.T) {
 	s := newSim(t, 3, func(c *Config) { c.HoldMemory = true })
 	s.held = true
-	small := s.submit(s.define(opts(func(o *raygo.Options) { o.Memory = 1 << 20 })))
-	free := s.define(opts(func(o *raygo.Options) { o.CPU = 2 * raygo.Unit }))
+	small := s.submit(s.define(opts(func(o *model.Options) { o.Memory = 1 << 20 })))
+	free := s.define(opts(func(o *model.Options) { o.CPU = 2 * model.Unit }))
 	runs, queued := s.submit(free), s.submit(free)
 	for range 20 {
 		for _, e := range find[*msg.StartWorker](s.take()) {
@@ -222,7 +222,7 @@ func TestSetupFailsForOneAmountOfMemory(t *testing.T) {
 			}
 		}
 	}
-	s.failed(small.Object(0), raygo.CodeSetup)
+	s.failed(small.Object(0), model.CodeSetup)
 	s.ok(runs, "v")
 	s.ok(queued, "v")
 	s.value(queued.Object(0), "v")
@@ -238,7 +238,7 @@ func TestEndsBeforeRegistering(t *testing.T) {
 			s.one(&msg.WorkerGone{Worker: e.Worker, Reason: "exit code 2"})
 		}
 	}
-	s.failed(a.Object(0), raygo.CodeSetup)
+	s.failed(a.Object(0), model.CodeSetup)
 	s.free()
 }
 
@@ -248,7 +248,7 @@ func TestEnvironments(t *testing.T) {
 	seen := map[msg.WorkerID]string{}
 	for i := range 12 {
 		env := string(rune('a' + i%4))
-		a := s.submit(s.define(opts(func(o *raygo.Options) { o.Env = map[string]string{"A": env} })))
+		a := s.submit(s.define(opts(func(o *model.Options) { o.Env = map[string]string{"A": env} })))
 		w := s.exec(a).Worker
 		if seen[w] != "" && seen[w] != env {
 			t.Fatalf("worker %d served %s and %s", w, seen[w], env)
@@ -273,22 +273,22 @@ func TestJobEnds(t *testing.T) {
 	s.ok(a, "v")
 	s.cancel(1, b, false, true)
 	gone := s.procs
-	s.procs = map[msg.WorkerID]raygo.ProcID{} // the processes take their time to die
+	s.procs = map[msg.WorkerID]model.ProcID{} // the processes take their time to die
 	s.one(&msg.ProcGone{Proc: s.driver})
-	s.expect("still held", s.freeOf(raygo.CPU), 0.0)
+	s.expect("still held", s.freeOf(model.CPU), 0.0)
 	s.expect("not said to be stopped yet", len(s.outcome), 0)
 	s.expect("not done", len(find[*msg.JobDone](s.all)), 0)
-	states := map[raygo.TaskID]raygo.TaskState{}
+	states := map[model.TaskID]model.TaskState{}
 	for _, e := range s.ended {
 		states[e.Task] = e.State
 	}
-	s.expect("rows", states, map[raygo.TaskID]raygo.TaskState{a: raygo.Finished, b: raygo.Failed, queued: raygo.Failed})
+	s.expect("rows", states, map[model.TaskID]model.TaskState{a: model.Finished, b: model.Failed, queued: model.Failed})
 	for _, w := range []msg.WorkerID{1, 2} {
 		if gone[w] != 0 {
 			s.one(&msg.WorkerGone{Worker: w, Reason: "killed"})
 		}
 	}
-	s.expect("stopped", s.outcome[1], raygo.CancelStopped)
+	s.expect("stopped", s.outcome[1], model.CancelStopped)
 	s.expect("done", len(find[*msg.JobDone](s.all)), 1)
 	s.free()
 	s.expect("left", len(s.c.jobs)+len(s.c.classes)+len(s.c.procs)+len(s.c.Workers()), 0)
@@ -306,7 +306,7 @@ func TestJobEndsPolitely(t *testing.T) {
 		}
 		s.submit(cl)
 		s.take()
-		s.procs = map[msg.WorkerID]raygo.ProcID{} // the processes take their time to die
+		s.procs = map[msg.WorkerID]model.ProcID{} // the processes take their time to die
 		s.one(&msg.JobEnded{Job: s.job, Reason: "enough", Force: force})
 		patient := 0
 		for _, e := range find[*msg.StopWorker](s.take()) {
@@ -331,7 +331,7 @@ func TestJobEndsPolitely(t *testing.T) {
 // A detached job outlives its driver; another can go on with it.
 func TestDetached(t *testing.T) {
 	s := newSim(t, 1)
-	s.job, s.driver = raygo.JobID{2}, 2
+	s.job, s.driver = model.JobID{2}, 2
 	s.one(&msg.JobStarted{Job: s.job, Driver: 2, Detached: true})
 	cl := s.define(opts())
 	a := s.submit(cl)
@@ -341,7 +341,7 @@ func TestDetached(t *testing.T) {
 	s.one(&msg.JobAttached{Job: s.job, Driver: 3})
 	s.driver = 3
 	s.borrow(a.Object(0))
-	s.told = map[raygo.ObjectID]int{}
+	s.told = map[model.ObjectID]int{}
 	s.want(a.Object(0))
 	s.expect("told", s.told[a.Object(0)], 1)
 	b := s.submit(cl)

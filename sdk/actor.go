@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -81,7 +81,7 @@ func (a *Actor[S]) UnmarshalCBOR(b []byte) error {
 }
 
 // isActor reports whether h stands for an actor, and not for a value.
-func (h *handle) isActor() bool { return h.e.id.Index() == shared.HandleIndex }
+func (h *handle) isActor() bool { return h.e.id.Index() == model.HandleIndex }
 
 // GetActor returns the living actor that was made with Named(name) in the job's namespace. If there is
 // none, the error is ErrNoActor. It is an error, too, if the actor's type is not S.
@@ -93,7 +93,7 @@ func GetActor[S any](ctx context.Context, name string) (Actor[S], error) {
 	if err != nil {
 		return Actor[S]{}, err
 	}
-	find := &shared.Request{Op: shared.OpFindActor, Name: name, Namespace: sc.s.namespace()}
+	find := &model.Request{Op: model.OpFindActor, Name: name, Namespace: sc.s.namespace()}
 	h, err := awaitActor(ctx, request("raygo.GetActor", find).call(ctx).submit(), reflect.TypeFor[S]())
 	if errors.Is(err, ErrNoActor) && find.Namespace != "" {
 		err = fmt.Errorf("%w in namespace %q, among those of this job's user", err, find.Namespace)
@@ -117,13 +117,13 @@ func Kill[S any](ctx context.Context, a Actor[S]) error {
 	return nil
 }
 
-var killRequest = request("raygo.Kill", &shared.Request{Op: shared.OpKillActor})
+var killRequest = request("raygo.Kill", &model.Request{Op: model.OpKillActor})
 
 // request returns the options of a call that the job's owner answers itself.
-func request(name string, r *shared.Request) *callOptions {
+func request(name string, r *model.Request) *callOptions {
 	return &callOptions{
 		f:    &function{name: name, result: codecOf[[]byte]()},
-		wire: shared.Options{NumReturns: 1, NoEvents: true, Request: r},
+		wire: model.Options{NumReturns: 1, NoEvents: true, Request: r},
 	}
 }
 
@@ -146,7 +146,7 @@ func awaitActor(ctx context.Context, answer *handle, state reflect.Type) (*handl
 	if string(found.Meta) != string(metaOf(state)) {
 		return nil, fmt.Errorf("the actor of that name is %s, not a %s", describeMeta(found.Meta), state)
 	}
-	return answer.latest().e.s.intern(found.Actor.Object(shared.HandleIndex)), nil
+	return answer.latest().e.s.intern(found.Actor.Object(model.HandleIndex)), nil
 }
 
 // describeMeta turns a tag from metaOf into words for an error message.
@@ -165,7 +165,7 @@ func (c *call) create() *handle {
 		return failedHandle(c.session(), err)
 	}
 	s, name := c.sc.s, c.co.wire.Actor.Name
-	own := s.made(s.newEntry(c.task.Object(shared.HandleIndex)))
+	own := s.made(s.newEntry(c.task.Object(model.HandleIndex)))
 	own.isReplaceable = name == "" && !c.co.wire.Actor.Checkpoint
 	own.escape()
 	var answer *handle
@@ -211,7 +211,7 @@ func (co *callOptions) method(ctx context.Context, actor *handle) *call {
 }
 
 // nestActor makes a handle the first nested ref of the call, and returns its actor.
-func (c *call) nestActor(h *handle) (actor shared.TaskID) {
+func (c *call) nestActor(h *handle) (actor model.TaskID) {
 	if c.err != nil {
 		return actor
 	}

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 )
 
@@ -26,7 +26,7 @@ func (r role) String() string {
 }
 
 // roleOf is the role of the function that calls with these options run.
-func roleOf(o *shared.Options) role {
+func roleOf(o *model.Options) role {
 	switch {
 	case o.Actor != nil:
 		return roleConstructor
@@ -69,14 +69,14 @@ func (f *function) shortName() (string, error) {
 func className(state reflect.Type) string { return strings.TrimLeft(govalue.NameOf(state), "*") }
 
 // defaults changes a task's default options into those of the function's role.
-func (f *function) defaults(o *shared.Options) {
+func (f *function) defaults(o *model.Options) {
 	switch f.role {
 	case roleConstructor:
 		o.MaxRetries = 0
-		o.Actor = &shared.ActorOptions{Class: clip(className(f.state), shared.MaxName), Meta: metaOf(f.state)}
+		o.Actor = &model.ActorOptions{Class: clip(className(f.state), model.MaxName), Meta: metaOf(f.state)}
 	case roleMethod:
 		o.CPU, o.MaxRetries = 0, 0
-		o.Method = &shared.MethodOptions{}
+		o.Method = &model.MethodOptions{}
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *settings) settleConstructor() error {
 	if !s.cpuGiven {
 		o.CPU = 0
 		if o.GPU > 0 || len(o.Custom) > 0 {
-			o.CPU = shared.Unit
+			o.CPU = model.Unit
 		}
 	}
 	actor.NeedsCPU = !s.cpuGiven && o.CPU == 0 && o.Group == nil
@@ -130,7 +130,7 @@ func (s *settings) checkMethod() error {
 	switch {
 	case s.cpuGiven || o.GPU != 0 || o.Memory != 0 || len(o.Custom) > 0:
 		option = "NumCPUs, NumGPUs, Memory, Resource"
-	case o.Strategy != shared.Strategy{}:
+	case o.Strategy != model.Strategy{}:
 		option = "Strategy"
 	case len(o.Env) > 0:
 		option = "Env"
@@ -152,7 +152,7 @@ func (s *settings) checkMethod() error {
 }
 
 // actorOptions returns the options of the actor, as a copy that may be changed.
-func (s *settings) actorOptions() *shared.ActorOptions {
+func (s *settings) actorOptions() *model.ActorOptions {
 	own := *s.wire.Actor
 	s.wire.Actor = &own
 	return &own
@@ -195,8 +195,8 @@ func Revives() Option {
 // run in their order. With more, each call has a goroutine, there is no order, and the state needs a lock.
 func MaxConcurrency(n int) Option {
 	return actorOption("MaxConcurrency", func(s *settings) error {
-		if n < 1 || n > shared.MaxConcurrency {
-			return fmt.Errorf("MaxConcurrency: %d: want 1 to %d", n, shared.MaxConcurrency)
+		if n < 1 || n > model.MaxConcurrency {
+			return fmt.Errorf("MaxConcurrency: %d: want 1 to %d", n, model.MaxConcurrency)
 		}
 		actor := s.actorOptions()
 		actor.Concurrency, actor.Unordered = n, n > 1
@@ -248,8 +248,8 @@ func checkName(what, name string) error {
 	switch {
 	case name == "":
 		return fmt.Errorf("%s: the name is empty", what)
-	case len(name) > shared.MaxName:
-		return fmt.Errorf("%s: the name has %d bytes, the limit is %d", what, len(name), shared.MaxName)
+	case len(name) > model.MaxName:
+		return fmt.Errorf("%s: the name has %d bytes, the limit is %d", what, len(name), model.MaxName)
 	case name != strings.ToValidUTF8(name, ""):
 		return fmt.Errorf("%s: the name %q is not valid UTF-8", what, name)
 	}
@@ -267,7 +267,7 @@ func (s *attachment) namespace() string {
 
 // completeActors fills in the options of a constructor or a method that only the attachment knows:
 // the namespace and the caller's ID.
-func (s *attachment) completeActors(o *shared.Options) error {
+func (s *attachment) completeActors(o *model.Options) error {
 	switch {
 	case o.Plain():
 	case o.Actor != nil && o.Actor.GetIfExists && o.Actor.Name == "":
@@ -277,7 +277,7 @@ func (s *attachment) completeActors(o *shared.Options) error {
 		own.Namespace = s.namespace()
 		o.Actor = &own
 	case o.Method != nil:
-		o.Method = &shared.MethodOptions{ReadOnly: o.Method.ReadOnly, Caller: s.firstProc}
+		o.Method = &model.MethodOptions{ReadOnly: o.Method.ReadOnly, Caller: s.firstProc}
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -45,7 +45,7 @@ type attachment struct {
 
 	// firstProc is the process ID that the driver had in its first attachment to the job. It is 0 in that
 	// first attachment.
-	firstProc shared.ProcID
+	firstProc model.ProcID
 
 	ctx      context.Context // ends with the attachment
 	cancel   context.CancelCauseFunc
@@ -64,25 +64,25 @@ type attachment struct {
 	// bytes goes into the object store, and not into a frame.
 	halted atomic.Bool
 	inline atomic.Uint32
-	full   atomic.Pointer[[]shared.TaskID]
+	full   atomic.Pointer[[]model.TaskID]
 
 	classes classTable
 	journal *journal // nil unless it is a driver of a detached job
 
 	mu      sync.Mutex // guards everything below; nothing is called while it is held
 	table   table      // the objects that this process knows
-	streams map[shared.TaskID]*streamCore
+	streams map[model.TaskID]*streamCore
 	// mappedBytes counts the bytes that Get has mapped, and views has the mappings that do not end with a task.
 	mappedBytes int64
 	views       map[*mapping]loan
 	// touched says that refs were made since gcPrompter last checked.
 	touched bool
-	allocs  map[shared.ObjectID]*allocWait // requests for room in the arena that wait for their answer
-	asks    map[uint32]*ask                // questions to the peer that wait for their answer, by number
-	callers []*waiter                      // goroutines that wait to make a call
-	waits   []*waitSet                     // kept from recent calls of Wait, for reuse
-	dead    error                          // why the attachment has ended; nil while it works, and set only once
-	parked  map[*waiter]struct{}           // parked waiters, woken if the attachment fails
+	allocs  map[model.ObjectID]*allocWait // requests for room in the arena that wait for their answer
+	asks    map[uint32]*ask               // questions to the peer that wait for their answer, by number
+	callers []*waiter                     // goroutines that wait to make a call
+	waits   []*waitSet                    // kept from recent calls of Wait, for reuse
+	dead    error                         // why the attachment has ended; nil while it works, and set only once
+	parked  map[*waiter]struct{}          // parked waiters, woken if the attachment fails
 }
 
 // lasting is the state that a session keeps when it reconnects. All its attachments share it.
@@ -112,17 +112,17 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	w, file, err := conn.Handshake(ctx, hello)
 	if err != nil {
 		_ = conn.Close()
-		if f, ok := errors.AsType[*shared.Failure](err); ok {
+		if f, ok := errors.AsType[*model.Failure](err); ok {
 			return nil, fmt.Errorf("attach to the peer: %w", errorOf(f))
 		}
 		return nil, fmt.Errorf("attach to the peer: %w", err)
 	}
 	s := &attachment{
 		conn: conn, welcome: w, conf: conf, arena: newArena(file, conn.Overflow(), w.ArenaSize),
-		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[shared.ObjectID]*entry{}},
+		table:   table{job: w.Job, proc: w.Proc, chunks: map[uint32]*chunk{}, other: map[model.ObjectID]*entry{}},
 		classes: classTable{byKey: map[string]*class{}},
 		views:   map[*mapping]loan{},
-		streams: map[shared.TaskID]*streamCore{}, allocs: map[shared.ObjectID]*allocWait{},
+		streams: map[model.TaskID]*streamCore{}, allocs: map[model.ObjectID]*allocWait{},
 		asks: map[uint32]*ask{}, parked: map[*waiter]struct{}{}, lasting: kept, replaced: make(chan struct{}),
 	}
 	if kept == nil {
@@ -137,7 +137,7 @@ func attach(ctx context.Context, conn *ipc.Conn, role ipc.Role, conf config, kep
 	earlier := s.last.Load()
 	s.seq.Store(uint64(w.FirstSeq))
 	s.continueAfter(earlier)
-	s.inline.Store(shared.InlineLimit)
+	s.inline.Store(model.InlineLimit)
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.out.init(conn)
 	s.pump.init()
@@ -294,6 +294,6 @@ func (s *attachment) refuse(home *attachment) error {
 }
 
 // nextTask draws the ID of the next call or Put.
-func (s *attachment) nextTask() shared.TaskID {
-	return shared.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
+func (s *attachment) nextTask() model.TaskID {
+	return model.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq.Add(1)-1)
 }

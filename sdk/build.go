@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -54,11 +54,11 @@ func (s *attachment) buildOfNewActors() string {
 // compared has the actors whose build this process has asked for.
 var compared = struct {
 	sync.Mutex
-	actors map[shared.TaskID]bool
-}{actors: map[shared.TaskID]bool{}}
+	actors map[model.TaskID]bool
+}{actors: map[model.TaskID]bool{}}
 
 // isFirstComparison reports whether this process has yet to ask for an actor's build, and notes that it does.
-func isFirstComparison(actor shared.TaskID) bool {
+func isFirstComparison(actor model.TaskID) bool {
 	compared.Lock()
 	defer compared.Unlock()
 	if compared.actors[actor] || len(compared.actors) == maxCompared {
@@ -69,7 +69,7 @@ func isFirstComparison(actor shared.TaskID) bool {
 }
 
 // tellOfOtherBuild says once if an actor that existed already runs another build than this program.
-func (s *attachment) tellOfOtherBuild(ctx context.Context, actor shared.TaskID, o *shared.ActorOptions) {
+func (s *attachment) tellOfOtherBuild(ctx context.Context, actor model.TaskID, o *model.ActorOptions) {
 	isOfThisProgram := actor.Job() == s.welcome.Job && s.conf.attach == ""
 	if s.conf.inside || isOfThisProgram || !isFirstComparison(actor) {
 		return

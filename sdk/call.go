@@ -11,7 +11,7 @@ import (
 	"sync"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -26,7 +26,7 @@ type call struct {
 	co    *callOptions
 	class *class
 	// task is the ID of the task that the call creates.
-	task   shared.TaskID
+	task   model.TaskID
 	enc    *encoder
 	frame  int // where the frame begins in enc.buf
 	next   int // index of the next argument
@@ -133,7 +133,7 @@ func (c *call) value(p unsafe.Pointer) {
 	}
 	inFrame := c.sc.s.inFrame()
 	if cd.isRaw(p) && len(cd.rawBytes(p)) > inFrame {
-		if len(cd.rawBytes(p)) > shared.InlineLimit {
+		if len(cd.rawBytes(p)) > model.InlineLimit {
 			c.sc.s.hints.large(c.co.f.name, cd.rawBytes(p))
 		}
 		if c.object(ipc.FormatRaw, cd.rawBytes(p), nil) {
@@ -151,7 +151,7 @@ func (c *call) value(p unsafe.Pointer) {
 	n := len(e.buf) - at - 6
 	if n > inFrame || c.inline+n > callInline {
 		body := append([]byte(nil), e.buf[at+6:]...)
-		inside := append([]shared.ObjectID(nil), e.nested[nested:]...)
+		inside := append([]model.ObjectID(nil), e.nested[nested:]...)
 		e.buf, e.nested = e.buf[:at], e.nested[:nested]
 		if c.object(format, body, inside) {
 			return
@@ -165,7 +165,7 @@ func (c *call) value(p unsafe.Pointer) {
 
 // object adds an argument that travels through the store. It returns false if the store is full and
 // the argument fits in the frame instead.
-func (c *call) object(f ipc.Format, b []byte, nested []shared.ObjectID) bool {
+func (c *call) object(f ipc.Format, b []byte, nested []model.ObjectID) bool {
 	h, err := c.sc.putObject(c.ctx, f, b, nested, c.movesFrom == nil)
 	switch {
 	case err == nil:
@@ -180,7 +180,7 @@ func (c *call) object(f ipc.Format, b []byte, nested []shared.ObjectID) bool {
 }
 
 // id adds an argument that is the value of the object id.
-func (c *call) id(id shared.ObjectID) {
+func (c *call) id(id model.ObjectID) {
 	c.refs++
 	c.enc.buf = append(append(c.enc.buf, byte(ipc.ArgRef)), id[:]...)
 }
@@ -198,7 +198,7 @@ func (c *call) ref(h *handle) {
 
 // refArgument returns the ID of a ref that is an argument, and holds the ref until the call is sent.
 // If the ref cannot be used, it fails the call and reports false.
-func (c *call) refArgument(h *handle) (shared.ObjectID, bool) {
+func (c *call) refArgument(h *handle) (model.ObjectID, bool) {
 	h = c.sc.s.adopt(h)
 	switch {
 	case h == nil:
@@ -212,7 +212,7 @@ func (c *call) refArgument(h *handle) (shared.ObjectID, bool) {
 		h.isArgument.Store(true)
 		return h.e.id, true
 	}
-	return shared.ObjectID{}, false
+	return model.ObjectID{}, false
 }
 
 // failureAsArgument returns the error of a call that is passed h, which was released or is the ref
@@ -265,8 +265,8 @@ func (c *call) finish() ([]byte, error) {
 		return nil, c.err
 	}
 	e := c.enc
-	if n := c.refs + len(e.nested); n > shared.MaxArgs {
-		return nil, fmt.Errorf("%d refs in the arguments, the limit is %d", n, shared.MaxArgs)
+	if n := c.refs + len(e.nested); n > model.MaxArgs {
+		return nil, fmt.Errorf("%d refs in the arguments, the limit is %d", n, model.MaxArgs)
 	}
 	if c.co.memo != nil {
 		e.buf = c.describeMemo(e.buf)

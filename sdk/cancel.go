@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -49,7 +49,7 @@ func Cancel(ctx context.Context, ref AnyRef, opts ...CancelOption) (Outcome, err
 	if err != nil {
 		return Unreachable, err
 	}
-	var task shared.TaskID
+	var task model.TaskID
 	switch l := linkOf(ref); {
 	case l.st != nil && l.st.err != nil:
 		return NeverStarted, l.st.err

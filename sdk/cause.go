@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -155,18 +155,18 @@ const (
 
 // causeList gathers the causes of one failure.
 type causeList struct {
-	causes []shared.Cause
+	causes []model.Cause
 	// Unregistered errors that wrap others have their own budget, since the sentinels are usually innermost.
 	wrapperBytes, otherBytes int
 }
 
 // add appends a cause, unless it is there already, or is not registered and beyond the budget.
-func (l *causeList) add(c shared.Cause, budget *int) {
+func (l *causeList) add(c model.Cause, budget *int) {
 	isUnregistered := strings.HasPrefix(c.Name, unregisteredCause)
 	if isUnregistered && *budget > maxCauseBytes {
 		return
 	}
-	isSame := func(other shared.Cause) bool {
+	isSame := func(other model.Cause) bool {
 		return other.Name == c.Name && other.Text == c.Text && bytes.Equal(other.Value, c.Value)
 	}
 	if (isUnregistered || c.Value == nil) && slices.ContainsFunc(l.causes, isSame) {
@@ -180,12 +180,12 @@ func (l *causeList) add(c shared.Cause, budget *int) {
 }
 
 func (l *causeList) addRegistered(k *causeKind, err error, who readers) {
-	c := shared.Cause{Name: k.name, Text: err.Error()}
+	c := model.Cause{Name: k.name, Text: err.Error()}
 	if k.typ != nil {
 		var failure error
 		c.Value, failure = encodeCause(err, who)
 		if failure != nil {
-			l.add(shared.Cause{Name: unsentCause, Text: failure.Error()}, nil)
+			l.add(model.Cause{Name: unsentCause, Text: failure.Error()}, nil)
 		}
 	}
 	l.add(c, nil)
@@ -194,7 +194,7 @@ func (l *causeList) addRegistered(k *causeKind, err error, who readers) {
 func (l *causeList) addUnregistered(err error) {
 	defer func() { _ = recover() }() // The methods of a wrapped nil pointer may panic, which fmt has hidden.
 	for _, sentinel := range govalue.MatchedSentinels(valueHost{}, err) {
-		l.add(shared.Cause{Name: matchCause(sentinel).name, Text: sentinel.Error()}, nil)
+		l.add(model.Cause{Name: matchCause(sentinel).name, Text: sentinel.Error()}, nil)
 	}
 	budget := &l.otherBytes
 	if errors.Unwrap(err) != nil {
@@ -207,12 +207,12 @@ func (l *causeList) addUnregistered(err error) {
 	if len(id.Text) > maxSentinelText && id.Value == nil {
 		return
 	}
-	c := shared.Cause{Name: unregisteredCause + id.Type, Text: clip(id.Text, maxSentinelText), Value: id.Value}
+	c := model.Cause{Name: unregisteredCause + id.Type, Text: clip(id.Text, maxSentinelText), Value: id.Value}
 	l.add(c, budget)
 }
 
 // causesIn walks err's tree and encodes the errors in it, outermost first.
-func causesIn(err error, who readers) []shared.Cause {
+func causesIn(err error, who readers) []model.Cause {
 	var l causeList
 	walkErrors(err, 0, func(e error) {
 		if te, ok := e.(*TaskError); ok {
@@ -261,7 +261,7 @@ type lostCauseError struct{ why string }
 func (e *lostCauseError) Error() string { return "only the text of this error has arrived: " + e.why }
 
 // causesOf decodes the errors that causesIn encoded.
-func causesOf(cs []shared.Cause) []error {
+func causesOf(cs []model.Cause) []error {
 	var out []error
 	for _, c := range cs {
 		causes.RLock()
@@ -295,14 +295,14 @@ func decodeCause(t reflect.Type, b []byte) error {
 
 // encodeTaskError lets a *TaskError be a part of a value, with the errors inside it.
 func encodeTaskError(e *TaskError) ([]byte, error) {
-	return ipc.Marshal(&shared.Failure{
+	return ipc.Marshal(&model.Failure{
 		Function: e.Function, TaskID: e.TaskID, Peer: e.Peer, Message: e.Message, Stack: e.Stack,
 		Attempt: e.Attempt, PID: e.PID, Host: e.Host, Causes: e.failures,
 	}), nil
 }
 
 func decodeTaskError(b []byte) (*TaskError, error) {
-	var f shared.Failure
+	var f model.Failure
 	err := ipc.Unmarshal(b, &f)
 	return taskErrorOf(&f), err
 }

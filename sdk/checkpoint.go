@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/unsaved"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -51,7 +51,7 @@ func ReadOnly() Option {
 		if s.f.role != roleMethod {
 			return fmt.Errorf("ReadOnly is an option of an actor's method, and %s is %s", s.f.name, s.f.role)
 		}
-		s.wire.Method = &shared.MethodOptions{ReadOnly: true}
+		s.wire.Method = &model.MethodOptions{ReadOnly: true}
 		return nil
 	}
 }
@@ -168,7 +168,7 @@ func (w *worker) resumeCheckpoints() {
 		w.s.mu.Lock()
 		defer w.s.mu.Unlock()
 		saver.notBefore = time.Time{}
-		saver.asked.CompareAndSwap(0, shared.AskCheckpoint)
+		saver.asked.CompareAndSwap(0, model.AskCheckpoint)
 	}
 }
 
@@ -189,7 +189,7 @@ func (w *worker) handedOver() bool {
 // request comes as a Credit frame for the constructor's task. s.mu is held.
 func (w *worker) askCheckpoint(what uint32) {
 	w.actor.saver.asked.Store(what)
-	if what == shared.AskLastCheckpoint {
+	if what == model.AskLastCheckpoint {
 		w.actor.saver.notBefore = time.Time{}
 	}
 	if w.wakeup != nil {
@@ -267,7 +267,7 @@ func (w *worker) cannotSave(err error) error {
 // the outcome.
 func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	creation := w.actor.task
-	out.Index = shared.CheckpointIndex
+	out.Index = model.CheckpointIndex
 	b, refs, err := w.marshalWhole()
 	for _, h := range refs {
 		out.Nested = append(out.Nested, h.e.id)
@@ -278,12 +278,12 @@ func (w *worker) checkpoint() (out ipc.Outcome, stored Ref[[]byte], err error) {
 	}
 	if err != nil {
 		err = w.cannotSave(err)
-		failure := ipc.Marshal(creation.failure(shared.CodeApp, err.Error()))
-		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: shared.CodeApp, Bytes: failure}, nil
+		failure := ipc.Marshal(creation.failure(model.CodeApp, err.Error()))
+		out.Value, out.Nested = ipc.Value{Kind: ipc.ValueFailed, Code: model.CodeApp, Bytes: failure}, nil
 		return out, stored, err
 	}
 	if stored.h != nil {
-		form, b, out.Nested = stateStored, stored.h.e.id[:], []shared.ObjectID{stored.h.e.id}
+		form, b, out.Nested = stateStored, stored.h.e.id[:], []model.ObjectID{stored.h.e.id}
 	}
 	out.Value = ipc.Value{Kind: ipc.ValueInline, Format: ipc.FormatRaw, Bytes: append([]byte{form}, b...)}
 	return out, stored, nil
@@ -304,7 +304,7 @@ func (out *outbound) addCheckpoint() (stored Ref[[]byte]) {
 	default:
 		r.actor.saver.changed.Store(true)
 		if err := r.w.checkSavable(r); err != nil && out.res.Status == ipc.StatusOK {
-			out.fail(r.failure(shared.CodeApp, "the call has run, but "+err.Error()))
+			out.fail(r.failure(model.CodeApp, "the call has run, but "+err.Error()))
 		}
 	}
 	return stored
@@ -318,7 +318,7 @@ func (w *worker) checkSavable(r *running) error {
 		if failure == nil || r.start.Before(failure.since) {
 			return nil
 		}
-		saver.asked.CompareAndSwap(0, shared.AskCheckpoint)
+		saver.asked.CompareAndSwap(0, model.AskCheckpoint)
 		return failure.err
 	}
 	if failure == nil && saver.called[r.class.f] {
@@ -337,7 +337,7 @@ func (w *worker) checkSavable(r *running) error {
 func (w *worker) sendCheckpoint(index uint32) error {
 	state, stored, err := w.checkpoint()
 	defer Release(stored)
-	if err != nil && index == shared.LastCheckpointIndex { // No call will fail with it, and the Yield ends the process.
+	if err != nil && index == model.LastCheckpointIndex { // No call will fail with it, and the Yield ends the process.
 		fmt.Fprintf(os.Stderr, "raygo: error: %v; the actor restarts as after a crash\n", err)
 	}
 	state.Index = index
@@ -349,7 +349,7 @@ func (w *worker) sendCheckpoint(index uint32) error {
 // saveAsAsked saves the checkpoint that is due, once no call runs.
 func (w *worker) saveAsAsked() {
 	a := w.actor
-	last := a.saver.asked.Swap(0) == shared.AskLastCheckpoint
+	last := a.saver.asked.Swap(0) == model.AskLastCheckpoint
 	resume, err := w.pauseCalls(last)
 	defer resume()
 	wasInVain := a.saver.waitedInVain
@@ -364,9 +364,9 @@ func (w *worker) saveAsAsked() {
 		w.s.mu.Lock()
 		a.saver.retired, w.queue = true, nil
 		w.s.mu.Unlock()
-		_ = w.sendCheckpoint(shared.LastCheckpointIndex) // It prints the error.
+		_ = w.sendCheckpoint(model.LastCheckpointIndex) // It prints the error.
 	case a.saver.changed.Swap(false):
-		err = w.sendCheckpoint(shared.CheckpointIndex)
+		err = w.sendCheckpoint(model.CheckpointIndex)
 		a.saver.noteOutcome(err)
 	}
 	if err != nil {
@@ -381,10 +381,10 @@ func (w *worker) holdOff(last bool) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	if last {
-		saver.asked.Store(shared.AskLastCheckpoint)
+		saver.asked.Store(model.AskLastCheckpoint)
 	}
 	wait := pauseWait
-	if saver.asked.Load() != shared.AskLastCheckpoint {
+	if saver.asked.Load() != model.AskLastCheckpoint {
 		wait += saver.extraWait
 	}
 	saver.notBefore = time.Now().Add(wait)
@@ -417,7 +417,7 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 		case a.slots <- struct{}{}:
 			taken++
 		case <-limit:
-			a.saver.extraWait = min(a.saver.extraWait+wait, shared.ActorShutdown)
+			a.saver.extraWait = min(a.saver.extraWait+wait, model.ActorShutdown)
 			return resume, fmt.Errorf("that needs a moment when no call runs, and one has run for over %s: "+
 				"split it into shorter calls, or choose a longer interval", wait)
 		}
@@ -426,17 +426,17 @@ func (w *worker) pauseCalls(last bool) (resume func(), err error) {
 }
 
 // hasCheckpoint reports whether a checkpoint came with the constructor of an actor.
-func (in *inbound) hasCheckpoint(actor shared.TaskID) bool {
-	v, err := in.valueOf(actor.Object(shared.CheckpointIndex))
+func (in *inbound) hasCheckpoint(actor model.TaskID) bool {
+	v, err := in.valueOf(actor.Object(model.CheckpointIndex))
 	return err == nil && len(v.Bytes) > 0
 }
 
 // restorer returns what runs in the place of a constructor that has a checkpoint.
 func (in *inbound) restorer() body {
 	r := in.r
-	v, _ := in.valueOf(r.id.Object(shared.CheckpointIndex))
+	v, _ := in.valueOf(r.id.Object(model.CheckpointIndex))
 	checkpoint := bytes.Clone(v.Bytes)
-	_, unmarked := in.valueOf(r.id.Object(shared.LastCheckpointIndex))
+	_, unmarked := in.valueOf(r.id.Object(model.LastCheckpointIndex))
 	isUpgrade := unmarked == nil
 	return func(ctx context.Context, _ *outbound) error {
 		if err := r.restore(ctx, checkpoint[0], checkpoint[1:], isUpgrade); err != nil {
@@ -450,7 +450,7 @@ func (in *inbound) restorer() body {
 // and stateStored if b is the ID of an object that has it.
 func (r *running) restore(ctx context.Context, form byte, b []byte, isUpgrade bool) (err error) {
 	if form == stateStored {
-		stored := Ref[[]byte]{h: r.w.s.intern(shared.ObjectID(b))}
+		stored := Ref[[]byte]{h: r.w.s.intern(model.ObjectID(b))}
 		defer Release(stored)
 		b, err = Get(ctx, stored)
 		if err != nil {

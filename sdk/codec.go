@@ -12,7 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -295,7 +295,7 @@ func readRefs(b []byte, to *[]Ref[any]) bool {
 }
 
 // refSize is the length of a ref in CBOR: a head of two bytes, and the ID.
-const refSize = 2 + len(shared.ObjectID{})
+const refSize = 2 + len(model.ObjectID{})
 
 // decodeRaw stores at p the slice whose memory is b. With inPlace it points into b, if that is
 // aligned.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -58,7 +58,7 @@ type config struct {
 }
 
 func newConfig(opts []InitOption) (config, error) {
-	c := config{logToDriver: true, reconnect: reconnectWait, expire: shared.DefaultExpiry, drain: defaultDrain}
+	c := config{logToDriver: true, reconnect: reconnectWait, expire: model.DefaultExpiry, drain: defaultDrain}
 	if err := c.keepPrivate(strings.Fields(strings.ReplaceAll(os.Getenv(PrivateEnv), ",", " "))); err != nil {
 		return c, fmt.Errorf("$%s: %w", PrivateEnv, err)
 	}
@@ -184,7 +184,7 @@ func ExpireAfter(d time.Duration) InitOption {
 			return fmt.Errorf("ExpireAfter(%s): want a positive duration, or 0 for never", d)
 		}
 		c.expire = d
-		if d == shared.DefaultExpiry { // A chosen time holds for kept objects too, so it must differ from the default.
+		if d == model.DefaultExpiry { // A chosen time holds for kept objects too, so it must differ from the default.
 			c.expire++
 		}
 		return nil

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A worker gives a hint once it has spent hintCopyTime on copying the same arguments again, in at least hintCopies
@@ -20,7 +20,7 @@ const (
 // copyWatch notices tasks that cost less than the copies of their shared arguments.
 type copyWatch struct {
 	mu     sync.Mutex
-	copied map[shared.ObjectID]bool
+	copied map[model.ObjectID]bool
 	costs  map[*function]*copyCosts
 }
 
@@ -38,7 +38,7 @@ type recopied struct {
 }
 
 // noteCopy records the copy of a stored argument, which began at start and has just ended.
-func (r *running) noteCopy(id shared.ObjectID, c *codec, size uint64, start time.Time) {
+func (r *running) noteCopy(id model.ObjectID, c *codec, size uint64, start time.Time) {
 	cw := &r.w.copies
 	cw.mu.Lock()
 	defer cw.mu.Unlock()
@@ -50,7 +50,7 @@ func (r *running) noteCopy(id shared.ObjectID, c *codec, size uint64, start time
 		return
 	}
 	if cw.copied == nil || len(cw.copied) == maxWatched {
-		cw.copied = map[shared.ObjectID]bool{}
+		cw.copied = map[model.ObjectID]bool{}
 	}
 	cw.copied[id] = true
 }

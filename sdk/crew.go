@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // crew has the actors of a [Pool] in one job, and knows which of them can take a call.
 type crew struct {
-	job     shared.JobID
+	job     model.JobID
 	members []*member
 	// open ends when the crew takes no more calls. Its cause is the error of later calls. It carries the session.
 	open context.Context
@@ -62,7 +62,7 @@ func (m *member) unfinished() int {
 	return n
 }
 
-func newCrew(ctx context.Context, job shared.JobID, actors []*handle, callsPerActor int) *crew {
+func newCrew(ctx context.Context, job model.JobID, actors []*handle, callsPerActor int) *crew {
 	c := &crew{job: job, callsPerActor: 1}
 	c.open, c.shut = context.WithCancelCause(inBackground(ctx))
 	for _, h := range actors {
@@ -221,9 +221,9 @@ func (c *crew) watch(m *member, call *handle) {
 		_, _, _ = Wait(c.open, []Ref[any]{ref}, 1, FetchLocal(false)) // The caller's Get reports the error.
 		switch failure := failureOf(ref); {
 		case failure.Actor != m.actor.ID(): // An argument may have failed with another actor.
-		case failure.Code == shared.CodeActorDied:
+		case failure.Code == model.CodeActorDied:
 			c.remove(m, errorOf(&failure))
-		case failure.Code == shared.CodeActorUnavailable:
+		case failure.Code == model.CodeActorUnavailable:
 			c.suspend(m)
 		}
 	})
@@ -245,7 +245,7 @@ func (c *crew) suspend(m *member) {
 // awaitStart makes a member ready once its actor answers. After any failure but the actor's death it is ready too,
 // so that its calls report what is wrong.
 func (c *crew) awaitStart(m *member) {
-	if failure := probe(c.open, patientProbe, m.actor); failure.Code == shared.CodeActorDied {
+	if failure := probe(c.open, patientProbe, m.actor); failure.Code == model.CodeActorDied {
 		if isLast := c.remove(m, errorOf(&failure)); !isLast {
 			say("a pool goes on without one of its actors: %v", errorOf(&failure))
 		}
@@ -287,13 +287,13 @@ func init() {
 var patientProbe, quickProbe = probeOptions(-1), probeOptions(0)
 
 func probeOptions(retries int) *callOptions {
-	return &callOptions{f: readyMethod, wire: shared.Options{
-		NumReturns: 1, NoEvents: true, MaxRetries: retries, Method: &shared.MethodOptions{ReadOnly: true},
+	return &callOptions{f: readyMethod, wire: model.Options{
+		NumReturns: 1, NoEvents: true, MaxRetries: retries, Method: &model.MethodOptions{ReadOnly: true},
 	}}
 }
 
 // probe calls readyMethod, and returns the failure that the peer reports, or the zero value.
-func probe(ctx context.Context, kind *callOptions, actor Actor[any]) shared.Failure {
+func probe(ctx context.Context, kind *callOptions, actor Actor[any]) model.Failure {
 	ref := Ref[bool]{h: kind.method(ctx, actor.h).submit()}
 	if _, err := Get(ctx, ref); ctx.Err() == nil || err == nil { // Otherwise the end of ctx cancels the call.
 		defer Release(ref)
@@ -303,7 +303,7 @@ func probe(ctx context.Context, kind *callOptions, actor Actor[any]) shared.Fail
 
 // failureOf returns the failure that the peer has reported for ref, or the zero value. Unlike Get,
 // it fetches no value.
-func failureOf(ref AnyRef) (failure shared.Failure) {
+func failureOf(ref AnyRef) (failure model.Failure) {
 	h := ref.link().h.latest()
 	if h == nil {
 		return failure

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // freed is the outcome of an object that this process released.
 var freed = &outcome{kind: ipc.ValueFailed, err: ErrObjectFreed}
 
-func freedError(id shared.ObjectID) error {
+func freedError(id model.ObjectID) error {
 	return &systemError{
 		kinds: []error{ErrObjectFreed}, text: fmt.Sprintf("%v: %s was released by this process", ErrObjectFreed, id),
 	}
@@ -74,7 +74,7 @@ func (s *attachment) handle(t ipc.Type, p []byte) error {
 		}
 		s.answered(n, func(k *ask) { k.outcome = o })
 	case ipc.TypeRefused:
-		var f shared.Failure
+		var f model.Failure
 		if err := ipc.Unmarshal(p, &f); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (s *attachment) ready(r *ipc.Resolved) {
 		}
 		return
 	}
-	if e.carried && v.Kind == ipc.ValueFailed && v.Code == shared.CodeObjectFreed {
+	if e.carried && v.Kind == ipc.ValueFailed && v.Code == model.CodeObjectFreed {
 		*v = lostWhileAway(r.ID)
 	}
 	s.resolve(e, outcomeOf(v))
@@ -148,7 +148,7 @@ func (s *attachment) resolve(e *entry, o *outcome) {
 			e.asked = ipc.WantValue
 		}
 	}
-	_, _ = s.out.append(ipc.AppendWant(nil, e.asked, []shared.ObjectID{e.id}))
+	_, _ = s.out.append(ipc.AppendWant(nil, e.asked, []model.ObjectID{e.id}))
 	s.out.later()
 }
 
@@ -166,7 +166,7 @@ func outcomeOf(v *ipc.Value) *outcome {
 }
 
 // unpin tells the peer that this process no longer reads a stored value.
-func (s *attachment) unpin(id shared.ObjectID) {
-	_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeUnpin, []shared.ObjectID{id}))
+func (s *attachment) unpin(id model.ObjectID) {
+	_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeUnpin, []model.ObjectID{id}))
 	s.out.later()
 }

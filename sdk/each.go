@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Result is what [Each] yields for one input.
@@ -204,7 +204,7 @@ func (w *callWindow[A, R]) currentLimit(ctx context.Context) int {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		if total, err := ClusterResources(ctx); err == nil { // Otherwise the last count serves.
-			w.cpus = int(total[shared.CPU])
+			w.cpus = int(total[model.CPU])
 		}
 		w.counted = time.Now()
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -21,9 +21,9 @@ type encoder struct {
 	valueHost
 	s       *attachment // whose refs may be inside; nil outside of a session
 	readers readers
-	sorted  bool              // equal maps must give equal CBOR, since a memoized call is known by it
-	buf     []byte            // the encoded values so far
-	nested  []shared.ObjectID // the refs inside them
+	sorted  bool             // equal maps must give equal CBOR, since a memoized call is known by it
+	buf     []byte           // the encoded values so far
+	nested  []model.ObjectID // the refs inside them
 	inGo    govalue.Encoder
 	slow    bytes.Buffer // scratch space for the CBOR library
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"weak"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -23,7 +23,7 @@ type handle struct {
 // entry is one object as this process knows it.
 type entry struct {
 	s    *attachment // nil for a call that failed before it had a session
-	id   shared.ObjectID
+	id   model.ObjectID
 	out  atomic.Pointer[outcome] // nil until something is known
 	next atomic.Pointer[handle]  // stands for the object from now on: see adopt and forward
 
@@ -166,11 +166,11 @@ func remove(list **waitNode, n *waitNode) {
 // stored in chunks. All others are in a map.
 type table struct {
 	// job and proc identify this process's own calls.
-	job  shared.JobID
-	proc shared.ProcID
+	job  model.JobID
+	proc model.ProcID
 	// chunks is indexed by a call's sequence number, shifted right by chunkBits.
 	chunks map[uint32]*chunk
-	other  map[shared.ObjectID]*entry
+	other  map[model.ObjectID]*entry
 	// live counts the entries in chunks and other together.
 	live int
 }
@@ -185,11 +185,11 @@ type chunk struct {
 
 // own reports whether id is the first object of a call or Put of this process, and so belongs in a
 // chunk.
-func (t *table) own(id *shared.ObjectID) bool {
+func (t *table) own(id *model.ObjectID) bool {
 	return id.Index() == 0 && id.Task().Proc() == t.proc && id.Job() == t.job
 }
 
-func (t *table) get(id shared.ObjectID) *entry {
+func (t *table) get(id model.ObjectID) *entry {
 	if !t.own(&id) {
 		return t.other[id]
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -82,7 +82,7 @@ type TaskError struct {
 	// causes are the errors inside the function's error, decoded. failures are the same
 	// as they arrived, so that a task that returns this error passes them on.
 	causes   []error
-	failures []shared.Cause
+	failures []model.Cause
 
 	// advice says how the task would get a file that it has missed, and that this process has.
 	advice string
@@ -139,39 +139,39 @@ func timeoutError(what string) error {
 }
 
 // codeErrors has, for the code of a failure, the sentinels that its Go error matches.
-var codeErrors = map[shared.Code][]error{
-	shared.CodeCancelled:      {ErrTaskCancelled},
-	shared.CodeTaskTimeout:    {ErrTaskTimeout},
-	shared.CodePendingTimeout: {ErrTaskTimeout, ErrUnschedulable},
-	shared.CodeUnschedulable:  {ErrUnschedulable},
-	shared.CodeWorkerCrashed:  {ErrWorkerCrashed},
-	shared.CodePeerDied:       {ErrPeerDied},
-	shared.CodeOwnerDied:      {ErrOwnerDied},
-	shared.CodeObjectLost:     {ErrObjectLost},
-	shared.CodeObjectFreed:    {ErrObjectFreed},
-	shared.CodeOutOfMemory:    {ErrOutOfMemory},
-	shared.CodeStoreFull:      {ErrStoreFull},
-	shared.CodeOutOfDisk:      {ErrOutOfDisk},
-	shared.CodeSetup:          {ErrSetup},
-	shared.CodeRefused:        {ErrRefused},
-	shared.CodeQueueFull:      {ErrRefused},
-	shared.CodeNotYours:       {ErrRefused},
-	shared.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
-	shared.CodeJobEnded:       {ErrSessionClosed},
+var codeErrors = map[model.Code][]error{
+	model.CodeCancelled:      {ErrTaskCancelled},
+	model.CodeTaskTimeout:    {ErrTaskTimeout},
+	model.CodePendingTimeout: {ErrTaskTimeout, ErrUnschedulable},
+	model.CodeUnschedulable:  {ErrUnschedulable},
+	model.CodeWorkerCrashed:  {ErrWorkerCrashed},
+	model.CodePeerDied:       {ErrPeerDied},
+	model.CodeOwnerDied:      {ErrOwnerDied},
+	model.CodeObjectLost:     {ErrObjectLost},
+	model.CodeObjectFreed:    {ErrObjectFreed},
+	model.CodeOutOfMemory:    {ErrOutOfMemory},
+	model.CodeStoreFull:      {ErrStoreFull},
+	model.CodeOutOfDisk:      {ErrOutOfDisk},
+	model.CodeSetup:          {ErrSetup},
+	model.CodeRefused:        {ErrRefused},
+	model.CodeQueueFull:      {ErrRefused},
+	model.CodeNotYours:       {ErrRefused},
+	model.CodeNotKnownYet:    {ErrNotKnownYet, ErrPeerDied},
+	model.CodeJobEnded:       {ErrSessionClosed},
 
-	shared.CodeActorDied:        {ErrActorDied},
-	shared.CodeActorUnavailable: {ErrActorUnavailable},
-	shared.CodeNoActor:          {ErrNoActor},
-	shared.CodeNameTaken:        {ErrNameTaken},
-	shared.CodeGroupRemoved:     {ErrGroupRemoved},
+	model.CodeActorDied:        {ErrActorDied},
+	model.CodeActorUnavailable: {ErrActorUnavailable},
+	model.CodeNoActor:          {ErrNoActor},
+	model.CodeNameTaken:        {ErrNameTaken},
+	model.CodeGroupRemoved:     {ErrGroupRemoved},
 }
 
 // errorOf is the Go error that a failure becomes in the process that gets it.
-func errorOf(f *shared.Failure) error {
+func errorOf(f *model.Failure) error {
 	switch f.Code {
-	case shared.CodeApp:
+	case model.CodeApp:
 		return taskErrorOf(f)
-	case shared.CodeCountMismatch:
+	case model.CodeCountMismatch:
 		return &CountMismatchError{Want: f.Want, Got: f.Got}
 	}
 	kinds := codeErrors[f.Code]
@@ -182,7 +182,7 @@ func errorOf(f *shared.Failure) error {
 	if len(f.Causes) > 0 {
 		kinds = append(slices.Clip(kinds), causesOf(f.Causes)...)
 	}
-	var inner shared.Failure
+	var inner model.Failure
 	if len(f.Inner) > 0 && ipc.Unmarshal(f.Inner, &inner) == nil {
 		kinds = append(slices.Clip(kinds), errorOf(&inner))
 		if !strings.Contains(text, inner.Message) {
@@ -192,7 +192,7 @@ func errorOf(f *shared.Failure) error {
 	return &systemError{kinds: kinds, text: text}
 }
 
-func taskErrorOf(f *shared.Failure) *TaskError {
+func taskErrorOf(f *model.Failure) *TaskError {
 	return &TaskError{
 		Function: f.Function, TaskID: f.TaskID, Peer: f.Peer, Message: f.Message, Stack: f.Stack,
 		Attempt: f.Attempt, PID: f.PID, Host: f.Host, causes: causesOf(f.Causes), failures: f.Causes,

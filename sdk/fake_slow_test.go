@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // What is left when the peer dies is found without a look at all of it for each
@@ -17,7 +17,7 @@ func TestAsCompletedOfManyWhenThePeerDies(t *testing.T) {
 	refs := make([]Ref[int], 600_000)
 	s.mu.Lock()
 	for i := range refs { // These get no cleanups, behind which those of later tests would wait.
-		refs[i].h, _ = s.internLocked(shared.NewTaskID(s.welcome.Job, 9, uint32(i)).Object(0))
+		refs[i].h, _ = s.internLocked(model.NewTaskID(s.welcome.Job, 9, uint32(i)).Object(0))
 	}
 	s.mu.Unlock()
 	_ = p.conn.Close()

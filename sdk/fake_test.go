@@ -12,7 +12,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -70,7 +70,7 @@ func (p *fakePeer) serve() {
 		}
 		if t == ipc.TypeHello {
 			_ = p.conn.SendWelcome(&ipc.Welcome{
-				Version: 1, Job: shared.NewJobID(), Proc: 7, Peer: "12D3KooWFake", InlineLimit: shared.InlineLimit,
+				Version: 1, Job: model.NewJobID(), Proc: 7, Peer: "12D3KooWFake", InlineLimit: model.InlineLimit,
 			}, nil)
 			continue
 		}
@@ -183,7 +183,7 @@ func someText(context.Context, int) (text, error) { return "", nil }
 
 // FuzzFrames feeds a session whatever a broken peer might send.
 func FuzzFrames(f *testing.F) {
-	id := shared.NewTaskID(shared.JobID{1}, 7, 1)
+	id := model.NewTaskID(model.JobID{1}, 7, 1)
 	for _, b := range [][]byte{
 		ipc.AppendReady(nil, id.Object(0), &ipc.Value{Kind: ipc.ValueInline, Bytes: []byte{1}}),
 		ipc.AppendStreamState(nil, &ipc.StreamState{Task: id, Produced: 3, Ended: true}),
@@ -209,7 +209,7 @@ func TestRubbishFromThePeer(t *testing.T) {
 		b, at := ipc.Begin(nil, ipc.TypeReady)
 		p.send(ipc.End(append(b, 1, 2, 3), at))
 	})
-	r := Ref[int]{h: s.intern(shared.NewTaskID(s.welcome.Job, 9, 1).Object(0))}
+	r := Ref[int]{h: s.intern(model.NewTaskID(s.welcome.Job, 9, 1).Object(0))}
 	_, err := Get(ctx, r)
 	if !errors.Is(err, ErrPeerDied) || !errors.Is(err, ipc.ErrFrame) {
 		t.Errorf("Get: %v", err)
@@ -228,7 +228,7 @@ func TestAsCompletedWhenThePeerDies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unmade := func(n uint32) Ref[int] { return Ref[int]{h: s.intern(shared.NewTaskID(s.welcome.Job, 9, n).Object(0))} }
+	unmade := func(n uint32) Ref[int] { return Ref[int]{h: s.intern(model.NewTaskID(s.welcome.Job, 9, n).Object(0))} }
 	refs := []Ref[int]{unmade(1), done, unmade(2)}
 	var got []Ref[int]
 	for r := range AsCompleted(ctx, refs) {
@@ -251,7 +251,7 @@ func TestAsCompletedWhenThePeerDies(t *testing.T) {
 // A refusal is said to whoever waits.
 func TestTheRefusalOfThePeer(t *testing.T) {
 	s, p := fakeSession(t)
-	p.send(ipc.AppendBody(nil, ipc.TypeRefused, shared.Fail(shared.CodeRefused, "you sent nonsense")))
+	p.send(ipc.AppendBody(nil, ipc.TypeRefused, model.Fail(model.CodeRefused, "you sent nonsense")))
 	_, err := Nodes(onlyOf(context.Background(), s))
 	if !errors.Is(err, ErrRefused) {
 		t.Errorf("Nodes: %v", err)
@@ -283,7 +283,7 @@ func TestNoSource(t *testing.T) {
 	s, _ := fakeSession(t)
 	ctx, cancel := context.WithTimeout(onlyOf(context.Background(), s), 20*time.Millisecond)
 	defer cancel()
-	r := Ref[int]{h: s.intern(shared.NewTaskID(s.welcome.Job, 9, 1).Object(0))}
+	r := Ref[int]{h: s.intern(model.NewTaskID(s.welcome.Job, 9, 1).Object(0))}
 	if _, err := Get(ctx, r); !errors.Is(err, ErrGetTimeout) {
 		t.Errorf("Get: %v", err)
 	}

@@ -1,14 +1,14 @@
 package raygo
 
 import (
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // askForFirst tells the job's owner, once, that the first item is awaited.
 func (st *streamCore) askForFirst() {
 	if st.mayBeQueued.CompareAndSwap(true, false) {
-		first := []shared.ObjectID{st.task.Object(0)}
+		first := []model.ObjectID{st.task.Object(0)}
 		_ = st.s.out.soon(ipc.AppendIDs(ipc.AppendIDs(nil, ipc.TypeBorrow, first), ipc.TypeRelease, first))
 	}
 }

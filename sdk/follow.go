@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -37,14 +37,14 @@ type follower struct {
 	// last.
 	calls []uint32
 	// over is the failure that the calls get. It is nil until they have been cancelled.
-	over *shared.Failure
+	over *model.Failure
 }
 
 // followed is the key of a follower: the Done channel of its context, and the process ID in the
 // task IDs of its calls.
 type followed struct {
 	done <-chan struct{}
-	proc shared.ProcID // in their IDs
+	proc model.ProcID // in their IDs
 }
 
 // followers holds the followers of a session.
@@ -69,7 +69,7 @@ const cancelDelay = time.Second
 // follow arranges for a submitted call to be cancelled when ctx ends. There are two exceptions. A
 // task's calls survive its return, because they may be its result. A driver's calls in a detached
 // job survive the driver's end.
-func (sc *scope) follow(ctx context.Context, task shared.TaskID) {
+func (sc *scope) follow(ctx context.Context, task model.TaskID) {
 	done := ctx.Done()
 	if done == nil || sc.task != nil && done == sc.base.Done() {
 		return
@@ -99,7 +99,7 @@ func (sc *scope) handOver(from, to context.Context) {
 	f.mu.Unlock()
 	for i := 0; i < len(calls); i += 2 {
 		for seq := calls[i]; seq < calls[i+1]; seq++ {
-			sc.follow(to, shared.NewTaskID(sc.s.welcome.Job, f.proc, seq))
+			sc.follow(to, model.NewTaskID(sc.s.welcome.Job, f.proc, seq))
 		}
 	}
 }
@@ -213,9 +213,9 @@ func (f *follower) contextOver(calls []uint32) {
 }
 
 // whyOver is the failure of calls whose context has ended.
-func whyOver(ctx context.Context) *shared.Failure {
+func whyOver(ctx context.Context) *model.Failure {
 	cause := context.Cause(ctx)
-	f := shared.Fail(shared.CodeCancelled, "the context that it was called with has ended: %v", cause)
+	f := model.Fail(model.CodeCancelled, "the context that it was called with has ended: %v", cause)
 	f.Causes = causesIn(errors.Join(cause, ctx.Err()), anyBuild)
 	if len(ipc.Marshal(f)) > ipc.MaxWhy {
 		f.Message, f.Causes = clip(f.Message, ipc.MaxReason), causesIn(ctx.Err(), anyBuild)
@@ -246,7 +246,7 @@ func (f *follower) unfinished(calls []uint32, forget bool) (left []uint32) {
 	defer s.mu.Unlock()
 	for i := 0; i < len(calls); i += 2 {
 		for seq := calls[i]; seq < calls[i+1]; seq++ {
-			task := shared.NewTaskID(s.welcome.Job, f.proc, seq)
+			task := model.NewTaskID(s.welcome.Job, f.proc, seq)
 			over := forget
 			if st := s.streams[task]; st != nil {
 				over = st.ended

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -195,7 +195,7 @@ var sdkPackage = reflect.TypeFor[Session]().PkgPath()
 // callOptions are a function together with its options, as a call uses them. Options makes a changed copy.
 type callOptions struct {
 	f    *function
-	wire shared.Options // the options in the form that the peer gets
+	wire model.Options // the options in the form that the peer gets
 
 	// retry has the errors of RetryOn. They are turned into their registered names only when the options
 	// are sent, because an init function may register them after the function.

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -119,7 +119,7 @@ func (sc *scope) waitValue(ctx context.Context, e *entry, c *codec) error {
 	s.mu.Unlock()
 	s.hints.waiting(e.id, s.welcome.Proc, uint32(s.seq.Load()))
 	if want {
-		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []shared.ObjectID{e.id}))
+		_, _ = s.out.append(ipc.AppendWant(nil, ipc.WantValue, []model.ObjectID{e.id}))
 	}
 	if l > levelNothing || !e.pushed { // Warn if it takes long, unless it is this process's own call that runs.
 		s.overdue.begin(n.w, e.id)
@@ -223,14 +223,14 @@ func (sc *scope) fromEntry(ctx context.Context, e *entry, c *codec, p unsafe.Poi
 }
 
 // failure is the error of a failed outcome.
-func (o *outcome) failure(id shared.ObjectID) error {
+func (o *outcome) failure(id model.ObjectID) error {
 	if o == freed {
 		return freedError(id)
 	}
 	if o.err != nil {
 		return o.err
 	}
-	var f shared.Failure
+	var f model.Failure
 	if err := ipc.Unmarshal(o.bytes, &f); err != nil {
 		return fmt.Errorf("object %s failed, and its failure cannot be read: %w", id, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -61,7 +61,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 	s := sc.s
 	var w *waiter
 	var nodes []waitNode
-	var want []shared.ObjectID
+	var want []model.ObjectID
 	mode := ipc.WantExists
 	if c.small() {
 		mode = ipc.WantValue
@@ -129,7 +129,7 @@ func (sc *scope) waitAll(ctx context.Context, n int, at func(int) *handle, c *co
 // the index where it stopped.
 func (sc *scope) wantAhead(i, n int, at func(int) *handle) int {
 	s := sc.s
-	var want []shared.ObjectID
+	var want []model.ObjectID
 	var bytes uint64
 	s.mu.Lock()
 	for ; i < n && len(want) < 1000; i++ {

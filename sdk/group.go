@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,10 +22,10 @@ type GroupStrategy uint8
 // The strategies. The first two are followed as far as there is room. With a strict one, the group waits
 // until it can be laid out that way.
 const (
-	GroupPack         = GroupStrategy(shared.GroupPack)         // on as few peers as there is room for
-	GroupSpread       = GroupStrategy(shared.GroupSpread)       // on as many as there is room for
-	GroupStrictPack   = GroupStrategy(shared.GroupStrictPack)   // all on one peer
-	GroupStrictSpread = GroupStrategy(shared.GroupStrictSpread) // each on a peer of its own
+	GroupPack         = GroupStrategy(model.GroupPack)         // on as few peers as there is room for
+	GroupSpread       = GroupStrategy(model.GroupSpread)       // on as many as there is room for
+	GroupStrictPack   = GroupStrategy(model.GroupStrictPack)   // all on one peer
+	GroupStrictSpread = GroupStrategy(model.GroupStrictSpread) // each on a peer of its own
 )
 
 // Bundle is resources that are reserved on one peer, by name: "CPU", "GPU", "memory" in bytes, or a custom one.
@@ -33,7 +33,7 @@ type Bundle map[string]float64
 
 // Group is a placement group: bundles that are reserved all together or not at all. It lasts until Remove or
 // the end of its program. It can be an argument or a result of a task.
-type Group struct{ id shared.TaskID }
+type Group struct{ id model.TaskID }
 
 // GroupSpec describes a placement group in full.
 type GroupSpec struct {
@@ -69,16 +69,16 @@ func (spec GroupSpec) Reserve(ctx context.Context) (*Group, error) {
 	return &Group{id}, nil
 }
 
-func (spec *GroupSpec) request(ctx context.Context) (r *shared.Request, err error) {
+func (spec *GroupSpec) request(ctx context.Context) (r *model.Request, err error) {
 	switch n := len(spec.Bundles); {
 	case spec.Strategy > GroupStrictSpread:
 		return nil, fmt.Errorf("%d is not a GroupStrategy", spec.Strategy)
-	case n == 0 || n > shared.MaxBundles:
-		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, shared.MaxBundles)
+	case n == 0 || n > model.MaxBundles:
+		return nil, fmt.Errorf("%d bundles: want 1 to %d", n, model.MaxBundles)
 	case len(spec.Labels) > 0 && len(spec.Labels) != n:
 		return nil, fmt.Errorf("%d Labels for %d bundles: want one for each, or none", len(spec.Labels), n)
 	}
-	bundles := make([]shared.Bundle, len(spec.Bundles))
+	bundles := make([]model.Bundle, len(spec.Bundles))
 	for i, b := range spec.Bundles {
 		if len(spec.Labels) > 0 && spec.Labels[i] != "" {
 			bundles[i].Selector, err = spec.Labels[i], checkSelector(spec.Labels[i])
@@ -87,8 +87,8 @@ func (spec *GroupSpec) request(ctx context.Context) (r *shared.Request, err erro
 			return nil, fmt.Errorf("bundle %d: %w", i, err)
 		}
 	}
-	r = &shared.Request{Op: shared.OpCreateGroup, Group: &shared.GroupOptions{
-		Strategy: shared.GroupStrategy(spec.Strategy), Bundles: bundles, KeepAlive: spec.KeepAlive,
+	r = &model.Request{Op: model.OpCreateGroup, Group: &model.GroupOptions{
+		Strategy: model.GroupStrategy(spec.Strategy), Bundles: bundles, KeepAlive: spec.KeepAlive,
 	}}
 	if spec.Name != "" {
 		err = nameGroup(ctx, r, spec.Name)
@@ -97,7 +97,7 @@ func (spec *GroupSpec) request(ctx context.Context) (r *shared.Request, err erro
 }
 
 // nameGroup makes a request one about a name in the job's namespace.
-func nameGroup(ctx context.Context, r *shared.Request, name string) error {
+func nameGroup(ctx context.Context, r *model.Request, name string) error {
 	sc, err := scopeOf(ctx)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func nameGroup(ctx context.Context, r *shared.Request, name string) error {
 // GetGroup returns the placement group that has a name in the job's namespace. It may be of another job of
 // the same user. If there is none, the error is ErrGroupRemoved.
 func GetGroup(ctx context.Context, name string) (*Group, error) {
-	r := &shared.Request{Op: shared.OpFindGroup}
+	r := &model.Request{Op: model.OpFindGroup}
 	if err := nameGroup(ctx, r, name); err != nil {
 		return nil, err
 	}
@@ -125,18 +125,18 @@ func GetGroup(ctx context.Context, name string) (*Group, error) {
 }
 
 // convert writes b to to, with exact quantities. It fails for an amount that is out of range.
-func (b Bundle) convert(to *shared.Bundle) error {
-	to.Custom = map[string]shared.Quantity{}
+func (b Bundle) convert(to *model.Bundle) error {
+	to.Custom = map[string]model.Quantity{}
 	for _, name := range slices.Sorted(maps.Keys(b)) {
-		q, err := shared.QuantityOf(b[name])
+		q, err := model.QuantityOf(b[name])
 		switch {
-		case name == shared.Memory && b[name] >= 0 && b[name] <= float64(shared.MaxQuantity):
+		case name == model.Memory && b[name] >= 0 && b[name] <= float64(model.MaxQuantity):
 			to.Memory = int64(b[name])
 		case err != nil:
 			return fmt.Errorf("%s: %w", name, err)
-		case name == shared.CPU:
+		case name == model.CPU:
 			to.CPU = q
-		case name == shared.GPU:
+		case name == model.GPU:
 			to.GPU = q
 		default:
 			to.Custom[name] = q
@@ -145,7 +145,7 @@ func (b Bundle) convert(to *shared.Bundle) error {
 	if !to.InRange() {
 		return fmt.Errorf(
 			"%v: want a positive amount of at least one resource, at most %d custom ones, and whole GPUs above 1",
-			b, shared.MaxCustom)
+			b, model.MaxCustom)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (b Bundle) convert(to *shared.Bundle) error {
 // askAboutGroup sends a request to the job's owner and waits for its answer. It also returns the request's
 // task ID, which for OpCreateGroup is the ID of the new group. argument must not be nil, because nil would
 // be encoded as CBOR, and the peer reads raw bytes.
-func askAboutGroup(ctx context.Context, r *shared.Request, argument []byte) (shared.TaskID, []byte, error) {
+func askAboutGroup(ctx context.Context, r *model.Request, argument []byte) (model.TaskID, []byte, error) {
 	co := request("raygo.Group", r)
 	co.f.params = []*codec{codecOf[[]byte]()}
 	c := co.call(ctx)
@@ -170,7 +170,7 @@ func (g *Group) ID() string { return g.id.String() }
 
 // Ready waits until all bundles are reserved. If the group is removed, the error is ErrGroupRemoved.
 func (g *Group) Ready(ctx context.Context) error {
-	if _, _, err := askAboutGroup(ctx, &shared.Request{Op: shared.OpAwaitGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &model.Request{Op: model.OpAwaitGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("wait for placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -179,7 +179,7 @@ func (g *Group) Ready(ctx context.Context) error {
 // Remove gives the bundles back and kills what runs in them. Its unfinished and later tasks fail with
 // ErrGroupRemoved. It is no error to remove a group again.
 func (g *Group) Remove(ctx context.Context) error {
-	if _, _, err := askAboutGroup(ctx, &shared.Request{Op: shared.OpRemoveGroup}, g.id[:]); err != nil {
+	if _, _, err := askAboutGroup(ctx, &model.Request{Op: model.OpRemoveGroup}, g.id[:]); err != nil {
 		return fmt.Errorf("remove placement group %s: %w", g.id, err)
 	}
 	return nil
@@ -205,12 +205,12 @@ func InGroup(g *Group, bundle int) Option {
 		switch {
 		case g == nil || g.id.IsZero():
 			return errors.New("InGroup: there is no group: get one from Reserve")
-		case bundle < shared.AnyBundle:
+		case bundle < model.AnyBundle:
 			return fmt.Errorf("InGroup: bundle %d: want its index, or -1 for any", bundle)
 		case s.f.role == roleMethod:
 			return errors.New("InGroup: a method runs where its actor does: give the option to the constructor")
 		}
-		s.wire.Group = &shared.Membership{ID: g.id, Bundle: bundle, Capture: captures(s.wire.Group)}
+		s.wire.Group = &model.Membership{ID: g.id, Bundle: bundle, Capture: captures(s.wire.Group)}
 		return nil
 	}
 }
@@ -222,7 +222,7 @@ func CaptureChildren() Option {
 		if s.wire.Group == nil || s.wire.Group == outside {
 			return errors.New("CaptureChildren: there is no group: give InGroup before it")
 		}
-		s.wire.Group = &shared.Membership{ID: s.wire.Group.ID, Bundle: s.wire.Group.Bundle, Capture: true}
+		s.wire.Group = &model.Membership{ID: s.wire.Group.ID, Bundle: s.wire.Group.Bundle, Capture: true}
 		return nil
 	}
 }
@@ -236,9 +236,9 @@ func OutsideGroup() Option {
 }
 
 // outside is the membership of OutsideGroup. It is never sent.
-var outside = &shared.Membership{}
+var outside = &model.Membership{}
 
-func captures(m *shared.Membership) bool { return m != nil && m.Capture }
+func captures(m *model.Membership) bool { return m != nil && m.Capture }
 
 // capturedBy returns the options for a call that the task parent makes. If parent has CaptureChildren and
 // the call is of a task or constructor that says nothing about groups, they put it into parent's group.
@@ -254,5 +254,5 @@ func (co *callOptions) capturedBy(parent *running) *callOptions {
 	if !captures(m) || o.Group != nil || o.Method != nil || o.Request != nil {
 		return co
 	}
-	return co.with([]Option{InGroup(&Group{m.ID}, shared.AnyBundle), CaptureChildren()})
+	return co.with([]Option{InGroup(&Group{m.ID}, model.AnyBundle), CaptureChildren()})
 }

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"weak"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // newEntry makes the entry of an object that this process made, without a
 // handle.
-func (s *attachment) newEntry(id shared.ObjectID) *entry {
+func (s *attachment) newEntry(id model.ObjectID) *entry {
 	e := &entry{s: s, id: id, asked: askedNothing}
-	if id.Index() == shared.HandleIndex {
+	if id.Index() == model.HandleIndex {
 		e.out.Store(noValue)
 	}
 	return e
@@ -24,7 +24,7 @@ func (s *attachment) newEntry(id shared.ObjectID) *entry {
 var noValue = &outcome{kind: ipc.ValueInline, format: ipc.FormatCBOR, bytes: []byte{cborNull}}
 
 // found makes the entry of an object that is known by its ID. s.mu is held.
-func (s *attachment) found(id shared.ObjectID) *entry {
+func (s *attachment) found(id model.ObjectID) *entry {
 	e := s.newEntry(id)
 	if s.dead != nil {
 		e.out.Store(s.lostOutcome())
@@ -80,7 +80,7 @@ func (s *attachment) made(e *entry) *handle {
 
 // intern returns the handle for an ID that came from elsewhere, and creates one if none is alive.
 // It sends a Borrow if this process did not hold the object yet.
-func (s *attachment) intern(id shared.ObjectID) *handle {
+func (s *attachment) intern(id model.ObjectID) *handle {
 	s.mu.Lock()
 	h, fresh := s.internLocked(id)
 	s.mu.Unlock()
@@ -93,7 +93,7 @@ func (s *attachment) intern(id shared.ObjectID) *handle {
 }
 
 // internLocked is intern with s.mu held. fresh says that h is new and still needs its GC cleanup.
-func (s *attachment) internLocked(id shared.ObjectID) (h *handle, fresh bool) {
+func (s *attachment) internLocked(id model.ObjectID) (h *handle, fresh bool) {
 	e := s.table.get(id)
 	if e == nil {
 		e = s.found(id)
@@ -113,7 +113,7 @@ func (s *attachment) internLocked(id shared.ObjectID) (h *handle, fresh bool) {
 
 // useLocked finds or creates the entry of id for internal use, without telling the peer. The entry
 // stays in the table until unuse. s.mu is held.
-func (s *attachment) useLocked(id shared.ObjectID) *entry {
+func (s *attachment) useLocked(id model.ObjectID) *entry {
 	e := s.table.get(id)
 	if e == nil {
 		e = s.found(id)
@@ -159,7 +159,7 @@ func (h *handle) keep() {
 	if next := s.successor(); next != nil {
 		next.adopt(h)
 	} else if !kept {
-		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeKeep, []shared.ObjectID{h.e.id})})
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeKeep, []model.ObjectID{h.e.id})})
 	}
 	runtime.KeepAlive(h) // the handle must hold the object until Keep is queued
 }
@@ -168,7 +168,7 @@ func (h *handle) keep() {
 // whose IDs were handed out stay, because the job holds them.
 func (s *attachment) releaseUnnamed() {
 	s.mu.Lock()
-	var ids []shared.ObjectID
+	var ids []model.ObjectID
 	for e := range s.table.all() {
 		if !e.leaked && s.dead == nil { // else the next attachment holds them
 			for range e.holds {

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // HintsEnv names the environment variable that silences hints when it is "off".
@@ -92,7 +92,7 @@ func (h *hints) isRepeated(line string) bool {
 }
 
 // waiting records that a Get starts to wait for id. next is the sequence number of the next call.
-func (h *hints) waiting(id shared.ObjectID, own shared.ProcID, next uint32) {
+func (h *hints) waiting(id model.ObjectID, own model.ProcID, next uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := id.Task()
@@ -133,7 +133,7 @@ func (h *hints) large(function string, b []byte) {
 }
 
 // leaked notes that a ref was encoded by other means than raygo's calls.
-func (h *hints) leaked(id shared.ObjectID) {
+func (h *hints) leaked(id model.ObjectID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.tell("leaked", "ref %s was encoded outside of raygo's calls: raygo cannot track its use, "+

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -38,16 +38,16 @@ func TestServeOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer arena.Close()
-		job := shared.NewJobID()
+		job := model.NewJobID()
 		if err := peer.SendWelcome(&ipc.Welcome{
-			Version: 1, Job: job, Proc: 7, Peer: "p", ArenaSize: 1 << 20, InlineLimit: shared.InlineLimit, FirstSeq: 1,
+			Version: 1, Job: job, Proc: 7, Peer: "p", ArenaSize: 1 << 20, InlineLimit: model.InlineLimit, FirstSeq: 1,
 		}, arena); err != nil {
 			t.Fatal(err)
 		}
-		task := shared.NewTaskID(job, 1, 1)
+		task := model.NewTaskID(job, 1, 1)
 		def := ipc.Class{
 			Function: hostedTwice.options.f.name, Signature: hostedTwice.options.f.sig,
-			Options: shared.DefaultOptions(),
+			Options: model.DefaultOptions(),
 		}
 		args := ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Bytes: []byte{21}}}, nil)
 		err = peer.Send(func(b []byte) []byte {

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -15,7 +15,7 @@ type inbound struct {
 	r    *running
 	exec ipc.Execute
 	// index finds exec.Values by ID. It is nil until valueOf has to search more than 8 of them.
-	index map[shared.ObjectID]*ipc.Value
+	index map[model.ObjectID]*ipc.Value
 	// gathered is the size of all stored values of the All that is being decoded.
 	gathered uint64
 	// hasTables says that an argument is a Shared.
@@ -57,10 +57,10 @@ func (in *inbound) into(i int, p unsafe.Pointer) error {
 }
 
 // valueOf finds the delivered value of an object.
-func (in *inbound) valueOf(id shared.ObjectID) (*ipc.Value, error) {
+func (in *inbound) valueOf(id model.ObjectID) (*ipc.Value, error) {
 	vs := in.exec.Values
 	if len(vs) > 8 && in.index == nil {
-		in.index = make(map[shared.ObjectID]*ipc.Value, len(vs))
+		in.index = make(map[model.ObjectID]*ipc.Value, len(vs))
 		for i := range vs {
 			in.index[vs[i].ID] = &vs[i].Value
 		}
@@ -80,7 +80,7 @@ func (in *inbound) valueOf(id shared.ObjectID) (*ipc.Value, error) {
 }
 
 // object decodes the value of an object that came with the task.
-func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) object(id model.ObjectID, c *codec, p unsafe.Pointer) error {
 	v, err := in.valueOf(id)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func (in *inbound) object(id shared.ObjectID, c *codec, p unsafe.Pointer) error 
 }
 
 // sizeOf returns the encoded size of a value, with its parts.
-func (in *inbound) sizeOf(id shared.ObjectID, v *ipc.Value) uint64 {
+func (in *inbound) sizeOf(id model.ObjectID, v *ipc.Value) uint64 {
 	size := v.Size + uint64(len(v.Bytes))
 	for i := range v.Parts {
 		if part, err := in.valueOf(id.Task().Object(i + 1)); err == nil {
@@ -105,7 +105,7 @@ func (in *inbound) sizeOf(id shared.ObjectID, v *ipc.Value) uint64 {
 	return size
 }
 
-func (in *inbound) decode(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
+func (in *inbound) decode(id model.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
 	switch v.Kind {
 	case ipc.ValueInline:
 		return in.r.w.s.decode(c, p, v.Format, v.Bytes)
@@ -123,7 +123,7 @@ func (in *inbound) decode(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.P
 }
 
 // stored reads a value from the arena. An actor always gets a copy, since it is made to keep things.
-func (in *inbound) stored(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
+func (in *inbound) stored(id model.ObjectID, v *ipc.Value, c *codec, p unsafe.Pointer) error {
 	r, s := in.r, in.r.w.s
 	st := &stored{offset: v.Offset, size: v.Size}
 	var m *mapping
@@ -141,7 +141,7 @@ func (in *inbound) stored(id shared.ObjectID, v *ipc.Value, c *codec, p unsafe.P
 }
 
 // gather decodes the values of many objects into one slice.
-func (in *inbound) gather(ids []shared.ObjectID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) gather(ids []model.ObjectID, c *codec, p unsafe.Pointer) error {
 	if c.typ.Kind() != reflect.Slice {
 		return fmt.Errorf("All(refs) needs a slice parameter, not a %s", c.typ)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -49,16 +49,16 @@ func Info(ctx context.Context) TaskInfo {
 }
 
 // resourcesOf returns the resources that o asks for, by name.
-func resourcesOf(o *shared.Options) map[string]float64 {
+func resourcesOf(o *model.Options) map[string]float64 {
 	m := map[string]float64{}
 	if o.CPU > 0 {
-		m[shared.CPU] = o.CPU.Float()
+		m[model.CPU] = o.CPU.Float()
 	}
 	if o.GPU > 0 {
-		m[shared.GPU] = o.GPU.Float()
+		m[model.GPU] = o.GPU.Float()
 	}
 	if o.Memory > 0 {
-		m[shared.Memory] = float64(o.Memory)
+		m[model.Memory] = float64(o.Memory)
 	}
 	for k, q := range o.Custom {
 		m[k] = q.Float()

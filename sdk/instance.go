@@ -7,7 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -32,7 +32,7 @@ type instance struct {
 	retired bool
 
 	// calls has the calls of methods that have begun and not ended. It is guarded by s.mu.
-	calls map[shared.TaskID]*running
+	calls map[model.TaskID]*running
 }
 
 // runner says how the task goroutine runs a task, by the role of its function.
@@ -54,7 +54,7 @@ func (w *worker) admit(r *running) {
 		r.actor = w.actor
 		w.actor.calls[r.id] = r
 	case r.class != nil && r.class.class.Options.Actor != nil:
-		r.actor = &instance{task: r, calls: map[shared.TaskID]*running{}}
+		r.actor = &instance{task: r, calls: map[model.TaskID]*running{}}
 		if opts := r.class.class.Options.Actor; opts.Checkpoint {
 			r.actor.saver = &saver{eachCall: opts.CheckpointEvery == 0, called: map[*function]bool{}}
 		}
@@ -75,7 +75,7 @@ func (w *worker) dismiss(r *running) (idle bool) {
 }
 
 // find returns the task or call with that ID, if it has begun and not ended. s.mu is held.
-func (w *worker) find(task shared.TaskID) *running {
+func (w *worker) find(task model.TaskID) *running {
 	switch {
 	case w.current != nil && w.current.id == task:
 		return w.current
@@ -117,7 +117,7 @@ func (w *worker) construct(r *running) {
 		return
 	}
 	if a.saver != nil && !a.saver.restored {
-		if err := w.sendCheckpoint(shared.CheckpointIndex); err != nil {
+		if err := w.sendCheckpoint(model.CheckpointIndex); err != nil {
 			a.state = nil
 			a.out.failWith(err)
 			return

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,7 +25,7 @@ const (
 // log has it. The next attachment sends again what the log lacks: see longlived.go in package ipc.
 type journal struct {
 	// first is the process ID by which the job knows this driver. Later attachments inherit it.
-	first shared.ProcID
+	first model.ProcID
 	// size is the sum of the records' sizes, in bytes.
 	size atomic.Int64
 
@@ -42,7 +42,7 @@ type journal struct {
 // record is a Submit, a Put, or a frame that does no harm if it is repeated.
 type record struct {
 	// task is the ID of the call or the Put. It is zero for any other frame.
-	task  shared.TaskID
+	task  model.TaskID
 	frame []byte
 	class *class      // of a Submit
 	large *largeValue // of a Put whose frame names a place in the store
@@ -52,7 +52,7 @@ type record struct {
 type largeValue struct {
 	format ipc.Format
 	bytes  []byte // nil above journalValue
-	nested []shared.ObjectID
+	nested []model.ObjectID
 }
 
 func (r *record) size() int64 {
@@ -65,7 +65,7 @@ func (r *record) size() int64 {
 
 // receipt returns the ID of a pseudo-object. The peer answers a Want for it once the job's log has
 // all that this attachment has sent before.
-func (s *attachment) receipt() shared.ObjectID { return shared.Receipt(s.welcome.Job, s.welcome.Proc) }
+func (s *attachment) receipt() model.ObjectID { return model.Receipt(s.welcome.Job, s.welcome.Proc) }
 
 // sendContinue sends a Continue frame, which ties this attachment to the driver's earlier ones. It
 // ignores errors, since the reader notices a broken connection.
@@ -99,7 +99,7 @@ func (s *attachment) send(r record) error {
 }
 
 // keepLarge copies a value that goes into the store, if the attachment has a journal.
-func (s *attachment) keepLarge(f ipc.Format, b []byte, nested []shared.ObjectID) *largeValue {
+func (s *attachment) keepLarge(f ipc.Format, b []byte, nested []model.ObjectID) *largeValue {
 	switch {
 	case s.journal == nil:
 		return nil
@@ -119,7 +119,7 @@ func (s *attachment) askReceipt() {
 	}
 	s.mu.Unlock()
 	if ask {
-		_ = s.out.soon(ipc.AppendWant(nil, ipc.WantValue, []shared.ObjectID{s.receipt()}))
+		_ = s.out.soon(ipc.AppendWant(nil, ipc.WantValue, []model.ObjectID{s.receipt()}))
 	}
 }
 
@@ -205,7 +205,7 @@ func (s *attachment) lackingOf(ctx context.Context, earlier *attachment) ([]reco
 }
 
 // classInSubmit is where a Submit frame has the number of its class: after the header and the task.
-const classInSubmit = 5 + len(shared.TaskID{})
+const classInSubmit = 5 + len(model.TaskID{})
 
 // resend sends a Submit or a Put of an earlier attachment, and skips other records.
 func (s *attachment) resend(ctx context.Context, r record) error {
@@ -228,7 +228,7 @@ func (s *attachment) resend(ctx context.Context, r record) error {
 }
 
 // storeAgain writes a value into the new attachment's store. If it cannot, it returns the object's failure.
-func (s *attachment) storeAgain(ctx context.Context, id shared.ObjectID, v *largeValue) ipc.Value {
+func (s *attachment) storeAgain(ctx context.Context, id model.ObjectID, v *largeValue) ipc.Value {
 	const lost = "object %s was put just before this program lost its peer, and had not reached the job: "
 	if v.bytes == nil {
 		return lostValue(lost+"a value above %d MiB is not kept for resending, so put it again", id, journalValue>>20)
@@ -241,12 +241,12 @@ func (s *attachment) storeAgain(ctx context.Context, id shared.ObjectID, v *larg
 }
 
 func lostValue(format string, args ...any) ipc.Value {
-	f := shared.Fail(shared.CodeObjectLost, format, args...)
+	f := model.Fail(model.CodeObjectLost, format, args...)
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
 }
 
 // lostWhileAway is the failure of an object that the program has held all along, and that its job does not have.
-func lostWhileAway(id shared.ObjectID) ipc.Value {
+func lostWhileAway(id model.ObjectID) ipc.Value {
 	return lostValue("object %s, or an argument of its call, was lost while this program was cut off from its job. "+
 		"It could not be sent again: the program was away for too long, or the job "+
 		"continued from an older log. Make the call or the put again", id)

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // limit applies a Limits frame from the peer.
 func (s *attachment) limit(l ipc.Limits) {
 	if l.Inline == 0 {
-		l.Inline = shared.InlineLimit
+		l.Inline = model.InlineLimit
 	}
 	s.inline.Store(l.Inline)
 	s.mu.Lock()
@@ -63,7 +63,7 @@ func (sc *scope) awaitCallLimit(ctx context.Context) error {
 }
 
 // awaitMailbox waits while the actor has as many unfinished calls of this process as it may.
-func (sc *scope) awaitMailbox(ctx context.Context, actor shared.TaskID) error {
+func (sc *scope) awaitMailbox(ctx context.Context, actor model.TaskID) error {
 	s := sc.s
 	for s.isFull(actor) {
 		if r := sc.task; r != nil && r.actor != nil && r.actor.task.id == actor {
@@ -78,7 +78,7 @@ func (sc *scope) awaitMailbox(ctx context.Context, actor shared.TaskID) error {
 }
 
 // isFull reports whether the peer has said that the actor's mailbox is full.
-func (s *attachment) isFull(actor shared.TaskID) bool {
+func (s *attachment) isFull(actor model.TaskID) bool {
 	full := s.full.Load()
 	return full != nil && slices.Contains(*full, actor)
 }
@@ -87,10 +87,10 @@ func (s *attachment) isFull(actor shared.TaskID) bool {
 // if it is small enough and the store is full. It then also resets the limit of values in frames to
 // the default. The peer applies its own memory limit to those.
 func (s *attachment) fallBackToFrame(size int, err error) bool {
-	if size > shared.InlineLimit || !errors.Is(err, ErrStoreFull) && !errors.Is(err, ErrOutOfDisk) {
+	if size > model.InlineLimit || !errors.Is(err, ErrStoreFull) && !errors.Is(err, ErrOutOfDisk) {
 		return false
 	}
-	s.inline.Store(shared.InlineLimit)
+	s.inline.Store(model.InlineLimit)
 	return true
 }
 

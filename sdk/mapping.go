@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/shmem"
 )
 
@@ -21,7 +21,7 @@ type mapping struct {
 }
 
 type mappingKey struct {
-	object shared.ObjectID
+	object model.ObjectID
 	size   uint64
 	how    access
 }
@@ -43,7 +43,7 @@ var addresses = struct {
 }{revoked: map[mappingKey]unsafe.Pointer{}}
 
 // mapValue maps a value. It returns nil if it cannot; a copy then works, or says what is wrong.
-func (a *arena) mapValue(id shared.ObjectID, st *stored, how access) *mapping {
+func (a *arena) mapValue(id model.ObjectID, st *stored, how access) *mapping {
 	a.open.RLock()
 	defer a.open.RUnlock()
 	if how == copied || a.check(st.offset, st.size) != nil {

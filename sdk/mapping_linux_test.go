@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -30,7 +30,7 @@ func TestViewsThatHaveEndedUseUpNoMappings(t *testing.T) {
 	}
 	before := count()
 	for i := range uint64(views) {
-		m := a.mapValue(shared.ObjectID{}, &stored{offset: 1 << 20, size: 3<<20 + i%2<<20}, copyOnWrite)
+		m := a.mapValue(model.ObjectID{}, &stored{offset: 1 << 20, size: 3<<20 + i%2<<20}, copyOnWrite)
 		if m == nil || m.bytes[0] != 7 {
 			t.Fatalf("view %d is missing or wrong", i)
 		}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/internal/inputs"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -128,7 +128,7 @@ func (co *callOptions) memoClass() *ipc.MemoClass {
 func (co *callOptions) memoParts() map[string]string {
 	parts := map[string]string{
 		"its types":           partDigest(co.f.full + "\x00" + co.f.sig),
-		"its option Env":      partDigest(shared.EnvKey(co.wire.Env)),
+		"its option Env":      partDigest(model.EnvKey(co.wire.Env)),
 		"the program's flags": commandLineDigest,
 	}
 	if !co.memo.acrossBuilds {

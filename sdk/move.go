@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -104,7 +104,7 @@ func (call *movableCall) releaseStored() {
 // which the actor is back at once. It reports false if ctx ends first.
 func awaitLongRestart(ctx context.Context, actor Actor[any]) bool {
 	for failed := 0; failed < 2; {
-		if probe(ctx, quickProbe, actor).Code == shared.CodeActorUnavailable {
+		if probe(ctx, quickProbe, actor).Code == model.CodeActorUnavailable {
 			failed++
 			continue
 		}
@@ -201,8 +201,8 @@ func (h *handle) isPassedOn() bool {
 }
 
 // abandonCall cancels one of this process's calls, without waiting.
-func (s *attachment) abandonCall(task shared.TaskID) {
-	why := shared.Fail(shared.CodeCancelled, "another actor of its pool has answered first")
+func (s *attachment) abandonCall(task model.TaskID) {
+	why := model.Fail(model.CodeCancelled, "another actor of its pool has answered first")
 	over := &ipc.ContextOver{Calls: []uint32{task.Seq(), task.Seq() + 1}, Why: why}
 	_ = s.send(record{frame: ipc.AppendBody(nil, ipc.TypeContextOver, over)}) // Without a peer, the call is over too.
 }

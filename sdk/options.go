@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,7 +19,7 @@ type Option func(*settings) error
 
 // settings is what an Option changes: a working copy of the fields of callOptions, which documents them.
 type settings struct {
-	wire  shared.Options
+	wire  model.Options
 	f     *function
 	retry []error
 
@@ -34,11 +34,11 @@ type settings struct {
 
 // newCallOptions returns the default options of f with opts applied.
 func newCallOptions(f *function, opts []Option) *callOptions {
-	base := shared.DefaultOptions()
+	base := model.DefaultOptions()
 	base.Generator = f.yields
 	if f.yields {
-		base.BackpressureItems = shared.DefaultBackpressureItems
-		base.BackpressureBytes = shared.DefaultBackpressureBytes
+		base.BackpressureItems = model.DefaultBackpressureItems
+		base.BackpressureBytes = model.DefaultBackpressureBytes
 	}
 	if n := len(f.result.parts); n > 0 && !f.yields {
 		base.NumReturns = n
@@ -72,8 +72,8 @@ func (co *callOptions) with(opts []Option) *callOptions {
 }
 
 // quantity converts v and stores it in into. name is the option's, for the error.
-func quantity(name string, v float64, into *shared.Quantity) error {
-	q, err := shared.QuantityOf(v)
+func quantity(name string, v float64, into *model.Quantity) error {
+	q, err := model.QuantityOf(v)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -121,15 +121,15 @@ func Resource(name string, qty float64) Option {
 		switch {
 		case name == "":
 			return errors.New("Resource: the name is empty")
-		case strings.EqualFold(name, shared.CPU), strings.EqualFold(name, shared.GPU),
-			strings.EqualFold(name, shared.Memory):
+		case strings.EqualFold(name, model.CPU), strings.EqualFold(name, model.GPU),
+			strings.EqualFold(name, model.Memory):
 			return fmt.Errorf("Resource: %q has an option of its own: use NumCPUs, NumGPUs or Memory", name)
 		}
-		var q shared.Quantity
+		var q model.Quantity
 		if err := quantity("Resource "+name, qty, &q); err != nil {
 			return err
 		}
-		custom := map[string]shared.Quantity{name: q}
+		custom := map[string]model.Quantity{name: q}
 		for k, v := range s.wire.Custom {
 			if k != name {
 				custom[k] = v
@@ -138,8 +138,8 @@ func Resource(name string, qty float64) Option {
 		if q == 0 {
 			delete(custom, name)
 		}
-		if len(custom) > shared.MaxCustom {
-			return fmt.Errorf("Resource: a task can ask for at most %d custom resources", shared.MaxCustom)
+		if len(custom) > model.MaxCustom {
+			return fmt.Errorf("Resource: a task can ask for at most %d custom resources", model.MaxCustom)
 		}
 		s.wire.Custom = custom
 		return nil
@@ -237,8 +237,8 @@ func NumReturns(n int) Option {
 		switch {
 		case s.f.role == roleConstructor:
 			return errors.New("NumReturns: a constructor returns one actor")
-		case n < 0 || n > shared.MaxReturns:
-			return fmt.Errorf("NumReturns: %d: want 0 to %d", n, shared.MaxReturns)
+		case n < 0 || n > model.MaxReturns:
+			return fmt.Errorf("NumReturns: %d: want 0 to %d", n, model.MaxReturns)
 		case s.f.yields:
 			s.wire.NumReturns, s.wire.FixedYields = n, true
 			return nil

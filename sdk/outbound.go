@@ -10,7 +10,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -157,10 +157,10 @@ func (out *outbound) conclude(ctx context.Context, err error) {
 	out.concluded = true
 	switch cause := context.Cause(ctx); {
 	case r.stopped.Load() || errors.Is(cause, ErrTaskCancelled):
-		out.fail(r.failure(shared.CodeCancelled, "the task was cancelled"))
+		out.fail(r.failure(model.CodeCancelled, "the task was cancelled"))
 		out.res.Status = ipc.StatusCancelled
 	case errors.Is(cause, ErrTaskTimeout):
-		out.fail(r.failure(shared.CodeTaskTimeout,
+		out.fail(r.failure(model.CodeTaskTimeout,
 			fmt.Sprintf("ran longer than its Timeout of %s", r.class.class.Options.Timeout)))
 	case err == nil:
 		out.res.Status = ipc.StatusOK
@@ -174,27 +174,27 @@ func (out *outbound) failWith(err error) {
 	r, opts := out.r, &out.r.class.class.Options
 	var count *CountMismatchError
 	if errors.As(err, &count) && err == error(count) { //nolint:errorlint // this very error, not one that wraps it
-		f := r.failure(shared.CodeCountMismatch, count.Error())
+		f := r.failure(model.CodeCountMismatch, count.Error())
 		f.Want, f.Got = count.Want, count.Got
 		out.fail(f)
 		return
 	}
-	f := r.failure(shared.CodeApp, err.Error())
+	f := r.failure(model.CodeApp, err.Error())
 	if p, ok := errors.AsType[*panicError](err); ok {
 		f.Stack = p.stack
 	}
 	f.Causes, f.Missing = causesIn(err, r.class.readers()), strings.ToValidUTF8(missingPart(err), "?")
 	out.fail(f)
-	matches := slices.ContainsFunc(f.Causes, func(c shared.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
+	matches := slices.ContainsFunc(f.Causes, func(c model.Cause) bool { return slices.Contains(opts.RetryOn, c.Name) })
 	if opts.RetryExceptions || matches {
 		out.res.Status = ipc.StatusRetry
 	}
 }
 
 // fail replaces what was gathered by a failure.
-func (out *outbound) fail(f *shared.Failure) {
+func (out *outbound) fail(f *model.Failure) {
 	out.concluded = true
-	var stored []shared.ObjectID
+	var stored []model.ObjectID
 	for i := range out.res.Outcomes {
 		if o := &out.res.Outcomes[i]; o.Value.Kind == ipc.ValueStored {
 			stored = append(stored, o.Value.ID)

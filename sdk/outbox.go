@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -34,7 +34,7 @@ type outbox struct {
 	mu         sync.Mutex // guards borrows, and their order before what is appended
 	// borrows has the IDs of refs that came into this process, for which no Borrow frame is
 	// appended yet.
-	borrows []shared.ObjectID
+	borrows []model.ObjectID
 	marks   []*streamCore // streams with consumed items that are not reported yet
 }
 
@@ -156,7 +156,7 @@ func (o *outbox) run(done <-chan struct{}) {
 
 // borrow takes a hold on an object whose ref came into this process. The peer is told before the
 // next frame.
-func (s *attachment) borrow(id shared.ObjectID) {
+func (s *attachment) borrow(id model.ObjectID) {
 	s.out.mu.Lock()
 	s.out.borrows = append(s.out.borrows, id)
 	s.out.hasBorrows.Store(true)

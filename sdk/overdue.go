@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // fetchWarn is how long a Get waits for a value that should exist before it warns.
@@ -26,12 +26,12 @@ type overdue struct {
 
 // awaited is what a Get waits for, and when it is due.
 type awaited struct {
-	id  shared.ObjectID
+	id  model.ObjectID
 	due time.Time
 }
 
 // begin notes that w starts to wait for id. The caller must call end.
-func (o *overdue) begin(w *waiter, id shared.ObjectID) {
+func (o *overdue) begin(w *waiter, id model.ObjectID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.gets == nil {
@@ -57,7 +57,7 @@ func (o *overdue) warn() {
 }
 
 // takeDue forgets and returns the Gets that are due, and sets the timer for the next one.
-func (o *overdue) takeDue() (due []shared.ObjectID) {
+func (o *overdue) takeDue() (due []model.ObjectID) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now, next := time.Now(), fetchWarn

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -45,7 +45,7 @@ func TestOverdueGetsWarn(t *testing.T) {
 		want := map[time.Duration]string{}
 		var all sync.WaitGroup
 		for i, get := range gets {
-			id := shared.NewTaskID(s.welcome.Job, 9, uint32(i+1)).Object(0)
+			id := model.NewTaskID(s.welcome.Job, 9, uint32(i+1)).Object(0)
 			if get.warns > 0 {
 				want[get.warns] = id.String()
 			}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Pool is a set of interchangeable actors. Each call goes to the ready actor with the fewest unfinished calls:
@@ -60,9 +60,9 @@ func NewPool[S any](
 			o(&conf)
 		}
 	}
-	if size < 1 || conf.callsPerActor < 1 || conf.callsPerActor > shared.MaxConcurrency/size {
+	if size < 1 || conf.callsPerActor < 1 || conf.callsPerActor > model.MaxConcurrency/size {
 		return nil, fmt.Errorf("a pool of %d actors with %d calls each: want at least 1 of both, and at most %d calls",
-			size, conf.callsPerActor, shared.MaxConcurrency)
+			size, conf.callsPerActor, model.MaxConcurrency)
 	}
 	if ctx == nil {
 		return nil, ErrNoSession

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -49,8 +49,8 @@ func (out *outbound) yield(ctx context.Context, p unsafe.Pointer) error {
 		return context.Cause(ctx)
 	}
 	r, i := out.r, out.res.Items
-	if i >= shared.MaxYields {
-		return fmt.Errorf("a generator can yield at most %d items", shared.MaxYields)
+	if i >= model.MaxYields {
+		return fmt.Errorf("a generator can yield at most %d items", model.MaxYields)
 	}
 	if i < r.from {
 		return out.skip(p)
@@ -150,7 +150,7 @@ func (out *outbound) await(ctx context.Context, size int64) error {
 }
 
 // credit handles a Credit frame, which says how many items were consumed.
-func (w *worker) credit(task shared.TaskID, n uint32) {
+func (w *worker) credit(task model.TaskID, n uint32) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	if a := w.actor; a != nil && a.saver != nil && a.task.id == task {

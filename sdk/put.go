@@ -9,7 +9,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -84,13 +84,13 @@ func (sc *scope) putValue(ctx context.Context, c *codec, p unsafe.Pointer) (*han
 }
 
 // putBytes makes an object of encoded bytes.
-func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID) (*handle, error) {
+func (sc *scope) putBytes(ctx context.Context, f ipc.Format, b []byte, nested []model.ObjectID) (*handle, error) {
 	return sc.putObject(ctx, f, b, nested, false)
 }
 
 // putObject is putBytes. isArgument says that the object only serves one call: see ipc.TypeArgument.
 func (sc *scope) putObject(
-	ctx context.Context, f ipc.Format, b []byte, nested []shared.ObjectID, isArgument bool,
+	ctx context.Context, f ipc.Format, b []byte, nested []model.ObjectID, isArgument bool,
 ) (*handle, error) {
 	s := sc.s
 	if err := checkNested(len(nested)); err != nil {
@@ -120,7 +120,7 @@ func (sc *scope) putObject(
 		recentPuts.add(e)
 	}
 	if isArgument { // If this fails, so does the Put.
-		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeArgument, []shared.ObjectID{id}))
+		_, _ = s.out.append(ipc.AppendIDs(nil, ipc.TypeArgument, []model.ObjectID{id}))
 	}
 	enc := newEncoder(s)
 	enc.buf = ipc.AppendPut(enc.buf, id, &v, nested)
@@ -143,7 +143,7 @@ type allocWait struct {
 }
 
 // granted notes that allocations have room.
-func (s *attachment) granted(ids []shared.ObjectID) {
+func (s *attachment) granted(ids []model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range ids {
@@ -174,7 +174,7 @@ func (sc *scope) room(ctx context.Context, a *allocWait) error {
 }
 
 // store writes bytes into the arena as the object id.
-func (sc *scope) store(ctx context.Context, id shared.ObjectID, f ipc.Format, b []byte) (ipc.Value, error) {
+func (sc *scope) store(ctx context.Context, id model.ObjectID, f ipc.Format, b []byte) (ipc.Value, error) {
 	s := sc.s
 	a := &allocWait{w: waiter{left: 1, bad: -1}}
 	s.mu.Lock()
@@ -194,13 +194,13 @@ func (sc *scope) store(ctx context.Context, id shared.ObjectID, f ipc.Format, b 
 	s.mu.Unlock()
 	if err != nil {
 		if ctx.Err() != nil {
-			_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{id}))
+			_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []model.ObjectID{id}))
 			return ipc.Value{}, waitError(ctx, "wait for free space in the object store", err)
 		}
 		return ipc.Value{}, err
 	}
 	if err := s.arena.write(a.value.Offset, b); err != nil {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{id}))
+		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []model.ObjectID{id}))
 		return ipc.Value{}, err
 	}
 	return ipc.Value{Kind: ipc.ValueStored, Format: f, ID: id, Offset: a.value.Offset, Size: uint64(len(b))}, nil
@@ -224,7 +224,7 @@ func (s *attachment) alloced(r *ipc.Resolved) {
 	}
 	s.mu.Unlock()
 	if a == nil && r.Value.Kind == ipc.ValueStored {
-		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []shared.ObjectID{r.ID}))
+		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeAbandon, []model.ObjectID{r.ID}))
 	}
 }
 
@@ -266,13 +266,13 @@ func (s *attachment) releaseHandle(h *handle) {
 	}
 	s.mu.Unlock()
 	if holds > 0 {
-		ids := make([]shared.ObjectID, holds)
+		ids := make([]model.ObjectID, holds)
 		for i := range ids {
 			ids[i] = e.id
 		}
 		_ = s.out.soon(ipc.AppendIDs(nil, ipc.TypeRelease, ids))
 	}
 	if kept {
-		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeLetGo, []shared.ObjectID{e.id})})
+		_ = s.send(record{frame: ipc.AppendIDs(nil, ipc.TypeLetGo, []model.ObjectID{e.id})})
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"slices"
 	"strings"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -102,14 +102,14 @@ func (co *callOptions) pythonEnv() map[string]string {
 
 // forPython adapts f for calls from Python. Python does not know the result's type, so a slice of
 // numbers is sent as a list, not as raw memory.
-func (f *function) forPython(o *shared.Options) (*function, *shared.Failure) {
+func (f *function) forPython(o *model.Options) (*function, *model.Failure) {
 	want := fmt.Sprint(max(1, len(f.result.parts)))
 	fits := !o.Generator && o.Parts() == len(f.result.parts)
 	if f.yields {
 		want, fits = `"streaming"`, o.Generator
 	}
 	if !fits {
-		return nil, shared.Fail(shared.CodeSetup, "call the Go function %s with num_returns=%s", f.name, want)
+		return nil, model.Fail(model.CodeSetup, "call the Go function %s with num_returns=%s", f.name, want)
 	}
 	g := *f
 	g.result = f.result.selfDescribing()

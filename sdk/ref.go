@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -72,18 +72,18 @@ func linkOf(r AnyRef) link {
 // travel prepares a ref to be encoded inside a value, and returns its handle and its object's ID. The handle
 // is nil for the zero Ref. It fails for a stream, for a released ref, and for that of a call which could not
 // be made.
-func (l link) travel() (*handle, shared.ObjectID, error) {
+func (l link) travel() (*handle, model.ObjectID, error) {
 	if l.st != nil {
-		return nil, shared.ObjectID{}, errNestedStream
+		return nil, model.ObjectID{}, errNestedStream
 	}
 	if l.h == nil {
-		return nil, shared.ObjectID{}, nil
+		return nil, model.ObjectID{}, nil
 	}
 	if err := l.h.localError(); err != nil {
-		return nil, shared.ObjectID{}, err
+		return nil, model.ObjectID{}, err
 	}
 	if o := l.h.e.out.Load(); o != nil && o == freed {
-		return nil, shared.ObjectID{}, freedError(l.h.e.id)
+		return nil, model.ObjectID{}, freedError(l.h.e.id)
 	}
 	l.h.escape()
 	return l.h, l.h.e.id, nil
@@ -124,7 +124,7 @@ func (r *Ref[T]) UnmarshalCBOR(b []byte) error {
 		return nil
 	}
 	major, n, at := readHead(b)
-	var id shared.ObjectID
+	var id model.ObjectID
 	if major != cborBytes || n != uint64(len(id)) || len(b) != at+len(id) {
 		return fmt.Errorf("decode a ref: want %d bytes, have %x", len(id), b)
 	}
@@ -148,7 +148,7 @@ func RefOf[T any](ctx context.Context, objectID string) Ref[T] {
 	if err != nil {
 		return Ref[T]{h: failedHandle(nil, err)}
 	}
-	id, err := shared.ParseObjectID(objectID)
+	id, err := model.ParseObjectID(objectID)
 	if err != nil {
 		return Ref[T]{h: failedHandle(sc.s, err)}
 	}
@@ -223,8 +223,8 @@ func (s *attachment) decodeRefs() (done func()) {
 
 // copyOf returns the ID that a ref has in the job whose value is being decoded. If the value came from another
 // job, that is the ID of the ref's copy. A ref that the program decodes by itself keeps its ID.
-func copyOf(id shared.ObjectID) shared.ObjectID {
-	if sessions.reading.Load() == 0 || id.Index() == shared.HandleIndex || id.Index() == shared.StreamIndex {
+func copyOf(id model.ObjectID) model.ObjectID {
+	if sessions.reading.Load() == 0 || id.Index() == model.HandleIndex || id.Index() == model.StreamIndex {
 		return id
 	}
 	if s := sessions.decoder.Load(); s != nil {
@@ -245,8 +245,8 @@ func severalSessions() bool {
 }
 
 // sessionFor returns the session that gets a decoded ref, or nil. Only an actor's handle may be of another job.
-func sessionFor(id shared.ObjectID) *attachment {
-	isActor := id.Index() == shared.HandleIndex
+func sessionFor(id model.ObjectID) *attachment {
+	isActor := id.Index() == model.HandleIndex
 	if s := sessions.decoder.Load(); s != nil && (isActor || s.welcome.Job == id.Job()) {
 		return cmp.Or(s.successor(), s)
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,7 +19,7 @@ const (
 // releases gathers the IDs of dropped refs.
 type releases struct {
 	mu  sync.Mutex
-	ids []shared.ObjectID
+	ids []model.ObjectID
 	// kick is signalled when ids gets its first element, and full when it has releaseBatch of them.
 	kick chan struct{}
 	full chan struct{}
@@ -32,7 +32,7 @@ func (r *releases) init() {
 }
 
 // add queues the release of n holds on id.
-func (r *releases) add(id shared.ObjectID, n int) {
+func (r *releases) add(id model.ObjectID, n int) {
 	r.mu.Lock()
 	for range n {
 		r.ids = append(r.ids, id)
@@ -51,7 +51,7 @@ func (r *releases) add(id shared.ObjectID, n int) {
 	}
 }
 
-func (r *releases) take() []shared.ObjectID {
+func (r *releases) take() []model.ObjectID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ids := r.ids

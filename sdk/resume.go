@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -133,7 +133,7 @@ func (s *attachment) adoptStream(st *streamCore) *streamCore {
 			s.streams[st.task] = next
 			s.touch()
 			s.mu.Unlock()
-			s.borrow(st.task.Object(shared.StreamIndex))
+			s.borrow(st.task.Object(model.StreamIndex))
 			_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, st.task, 0))
 		}
 		st.later.Store(next)

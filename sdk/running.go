@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -23,7 +23,7 @@ const (
 // running is the task that a worker runs.
 type running struct {
 	w  *worker
-	id shared.TaskID
+	id model.TaskID
 	// award numbers this placement of the task on a worker. Frames about the task carry it, so that
 	// those about an earlier placement are ignored.
 	award   uint32
@@ -35,7 +35,7 @@ type running struct {
 	cached *cachedCall
 
 	// refused is set if the task cannot run. It is sent as the task's result, and body is not called.
-	refused *shared.Failure
+	refused *model.Failure
 
 	span   ipc.SpanContext // parent of the task's calls; at first the caller's span
 	ctx    context.Context
@@ -100,7 +100,7 @@ func (w *worker) begin(frame []byte) *running {
 	r.scope = scope{s: w.s, task: r}
 	switch {
 	case r.class == nil:
-		r.refused = shared.Fail(shared.CodeSetup,
+		r.refused = model.Fail(model.CodeSetup,
 			"the peer sent a task of class %d without defining that class", e.Class)
 	case r.class.err != nil:
 		r.refused = r.class.err
@@ -108,13 +108,13 @@ func (w *worker) begin(frame []byte) *running {
 		in.r = r
 		r.body = in.restorer()
 	case len(e.Args.List) != len(r.class.f.params):
-		r.refused = shared.Fail(shared.CodeSetup, "%s takes %d arguments and was sent %d",
+		r.refused = model.Fail(model.CodeSetup, "%s takes %d arguments and was sent %d",
 			r.class.f.name, len(r.class.f.params), len(e.Args.List))
 	default:
 		in.r, r.cached = r, newCachedCall(e)
 		r.body, err = r.class.f.prepare(in)
 		if err != nil {
-			r.refused = shared.Fail(shared.CodeApp, "decode the arguments: %v", err)
+			r.refused = model.Fail(model.CodeApp, "decode the arguments: %v", err)
 		}
 		if in.hasTables {
 			w.tables.trim(r.id)
@@ -174,7 +174,7 @@ func (r *running) call(ctx context.Context, out *outbound) (err error) {
 func (w *worker) ended(r *running, out *outbound) {
 	s := w.s
 	if !out.concluded {
-		out.fail(r.failure(shared.CodeApp, "the function ended its goroutine (runtime.Goexit) without returning"))
+		out.fail(r.failure(model.CodeApp, "the function ended its goroutine (runtime.Goexit) without returning"))
 	}
 	r.cancel(errReturned)
 	if r.recopied.took > 0 {
@@ -225,8 +225,8 @@ func (w *worker) ended(r *running, out *outbound) {
 }
 
 // failure makes a failure of this attempt.
-func (r *running) failure(code shared.Code, message string) *shared.Failure {
-	f := &shared.Failure{
+func (r *running) failure(code model.Code, message string) *model.Failure {
+	f := &model.Failure{
 		Code: code, Message: message, TaskID: r.id.String(), Peer: r.w.s.welcome.Peer,
 		Attempt: int(r.attempt), PID: r.w.s.pid(), Host: hostname(),
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Shared is a read-only value of any type that a worker decodes once, and gives to all its tasks. Use it as the
@@ -52,7 +52,7 @@ type tables struct {
 }
 
 type tableKey struct {
-	object shared.ObjectID
+	object model.ObjectID
 	typ    reflect.Type
 }
 
@@ -62,14 +62,14 @@ type keptTable struct {
 	size  uint64
 	// user is the last task that had the table as an argument, or after a Get the task that made it. used is
 	// the time of that.
-	user shared.TaskID
+	user model.TaskID
 	used time.Time
 }
 
 // load stores the value of an object at p, for a user. If the worker lacks it, decode has to do that, and to
 // return the encoded size.
 func (ts *tables) load(
-	user shared.TaskID, id shared.ObjectID, c *codec, p unsafe.Pointer, decode func() (uint64, error),
+	user model.TaskID, id model.ObjectID, c *codec, p unsafe.Pointer, decode func() (uint64, error),
 ) error {
 	key, at := tableKey{id, c.typ}, reflect.NewAt(c.typ, p).Elem()
 	if value, isKept := ts.use(key, user); isKept {
@@ -86,7 +86,7 @@ func (ts *tables) load(
 	return nil
 }
 
-func (ts *tables) use(key tableKey, user shared.TaskID) (value reflect.Value, isKept bool) {
+func (ts *tables) use(key tableKey, user model.TaskID) (value reflect.Value, isKept bool) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	element := ts.byKey[key]
@@ -117,7 +117,7 @@ func (ts *tables) keep(t *keptTable) {
 
 // trim applies the limits, and spares the tables of one task. It is called when that has all its arguments, so
 // that none is dropped just before its use.
-func (ts *tables) trim(spared shared.TaskID) {
+func (ts *tables) trim(spared model.TaskID) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	ts.dropWhile(func(t *keptTable) bool {

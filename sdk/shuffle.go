@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Partition is one output of [Shuffle]. It has one piece from each input, in the order of the
@@ -41,8 +41,8 @@ func ShuffleRefs[A, P any](ctx context.Context, split *Task2[A, int, []P], input
 }
 
 func shuffle[A, P any](ctx context.Context, inputs []A, n int, split func(A) Ref[[]P]) []Partition[P] {
-	if n < 1 || n > shared.MaxReturns { // Without a partition, there is no ref to carry an error.
-		panic(fmt.Sprintf("raygo: %s: shuffle into %d partitions: want 1 to %d", callerLine(), n, shared.MaxReturns))
+	if n < 1 || n > model.MaxReturns { // Without a partition, there is no ref to carry an error.
+		panic(fmt.Sprintf("raygo: %s: shuffle into %d partitions: want 1 to %d", callerLine(), n, model.MaxReturns))
 	}
 	partitions := make([]Partition[P], n)
 	for _, input := range inputs {
@@ -62,8 +62,8 @@ func shuffle[A, P any](ctx context.Context, inputs []A, n int, split func(A) Ref
 // A key is a number, a string, a bool, a time.Time, or an array or a struct of those. A pointer or
 // a channel is an error, because its address means nothing in another process.
 func SplitByKey[T any, K comparable](rows []T, n int, key func(T) K) ([][]T, error) {
-	if n < 1 || n > shared.MaxReturns {
-		return nil, fmt.Errorf("split into %d pieces: want 1 to %d", n, shared.MaxReturns)
+	if n < 1 || n > model.MaxReturns {
+		return nil, fmt.Errorf("split into %d pieces: want 1 to %d", n, model.MaxReturns)
 	}
 	hash := keyHasher[K]()
 	targets, sizes := make([]uint32, len(rows)), make([]int, n)

@@ -6,14 +6,14 @@ import (
 	"regexp"
 	"strings"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // SchedulingStrategy says how to choose the peer for a task. Pass it to Strategy. The zero value is
 // not valid.
 type SchedulingStrategy struct {
 	// wire is the strategy in the form that the peer gets.
-	wire shared.Strategy
+	wire model.Strategy
 	// set is false only in the zero value.
 	set bool
 	// err is the error of a bad argument. The option Strategy returns it.
@@ -37,23 +37,23 @@ func Strategy(st SchedulingStrategy) Option {
 // Default places a task where it is expected to finish first, counting the time to move its
 // arguments.
 func Default() SchedulingStrategy {
-	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyDefault}}
+	return SchedulingStrategy{set: true, wire: model.Strategy{Kind: model.StrategyDefault}}
 }
 
 // Spread places tasks on as many peers as possible.
 func Spread() SchedulingStrategy {
-	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategySpread}}
+	return SchedulingStrategy{set: true, wire: model.Strategy{Kind: model.StrategySpread}}
 }
 
 // Pack places tasks on as few peers as possible.
 func Pack() SchedulingStrategy {
-	return SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyPack}}
+	return SchedulingStrategy{set: true, wire: model.Strategy{Kind: model.StrategyPack}}
 }
 
 // NodeAffinity places a task on the peer with the given ID, as in NodeInfo. With soft, the task
 // runs elsewhere if that peer cannot run it. Without, it fails if that peer is gone or too small.
 func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
-	st := SchedulingStrategy{set: true, wire: shared.Strategy{Kind: shared.StrategyAffinity, Peer: peerID, Soft: soft}}
+	st := SchedulingStrategy{set: true, wire: model.Strategy{Kind: model.StrategyAffinity, Peer: peerID, Soft: soft}}
 	if peerID == "" {
 		st.err = errors.New("NodeAffinity: the peer ID is empty")
 	}
@@ -65,14 +65,14 @@ func NodeAffinity(peerID string, soft bool) SchedulingStrategy {
 // key !in (a,b). key=* holds where the label exists, key!=* where it does not.
 func Labels(selector string) SchedulingStrategy {
 	return SchedulingStrategy{
-		set: true, wire: shared.Strategy{Kind: shared.StrategyLabels, Selector: selector}, err: checkSelector(selector),
+		set: true, wire: model.Strategy{Kind: model.StrategyLabels, Selector: selector}, err: checkSelector(selector),
 	}
 }
 
 // Fallback adds selectors to Labels. A task uses the first selector that matches a peer with enough
 // resources, even if that peer is busy. The choice changes as peers come and go.
 func (st SchedulingStrategy) Fallback(selectors ...string) SchedulingStrategy {
-	if st.err == nil && st.wire.Kind != shared.StrategyLabels {
+	if st.err == nil && st.wire.Kind != model.StrategyLabels {
 		st.err = errors.New("Fallback: only Labels can fall back on other selectors")
 	}
 	for _, s := range selectors {

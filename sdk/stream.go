@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,7 +25,7 @@ type Stream[T any] struct {
 // streamCore is a stream without its type.
 type streamCore struct {
 	s    *attachment
-	task shared.TaskID
+	task model.TaskID
 	err  error // the call could not be made
 
 	// resumed says that this core continues one of an earlier attachment. A stream of a detached
@@ -72,7 +72,7 @@ func (st *Stream[T]) ID() string {
 	if st.core.err != nil {
 		return ""
 	}
-	return st.core.task.Object(shared.StreamIndex).String()
+	return st.core.task.Object(model.StreamIndex).String()
 }
 
 // String is the stream's ID.
@@ -150,7 +150,7 @@ func (c *call) submitStream() *streamCore {
 }
 
 // openStream registers the stream of a task, so that frames about it find it.
-func (s *attachment) openStream(task shared.TaskID) *streamCore {
+func (s *attachment) openStream(task model.TaskID) *streamCore {
 	st := &streamCore{s: s, task: task, items: map[uint32]*outcome{}}
 	s.mu.Lock()
 	s.streams[task] = st
@@ -161,9 +161,9 @@ func (s *attachment) openStream(task shared.TaskID) *streamCore {
 
 // stream makes the stream that a task gets as an argument. It is closed when
 // the task ends, or when the actor that got it has dropped it.
-func (in *inbound) stream(task shared.TaskID, c *codec, p unsafe.Pointer) error {
+func (in *inbound) stream(task model.TaskID, c *codec, p unsafe.Pointer) error {
 	s := in.r.w.s
-	s.borrow(task.Object(shared.StreamIndex))
+	s.borrow(task.Object(model.StreamIndex))
 	st := s.openStream(task)
 	st.mayBeQueued.Store(true)
 	_ = s.out.soon(ipc.AppendStreamMark(nil, ipc.TypeStreamOpen, task, 0))
@@ -203,8 +203,8 @@ func (s *attachment) streamState(m *ipc.StreamState) {
 	}
 	st.ended = st.ended || m.Ended
 	if m.Failure.Kind == ipc.ValueFailed {
-		if st.resumed && m.Failure.Code == shared.CodeObjectFreed {
-			m.Failure = lostWhileAway(m.Task.Object(shared.StreamIndex))
+		if st.resumed && m.Failure.Code == model.CodeObjectFreed {
+			m.Failure = lostWhileAway(m.Task.Object(model.StreamIndex))
 		}
 		st.failure = outcomeOf(&m.Failure)
 	}
@@ -231,7 +231,7 @@ func (st *streamCore) readyLocked() bool {
 
 // stash keeps the value of an item that nobody has taken yet. s.mu is held.
 func (st *streamCore) stash(index uint32, o *outcome) {
-	if index >= st.next && !st.closed && index < shared.StreamIndex {
+	if index >= st.next && !st.closed && index < model.StreamIndex {
 		st.items[index] = o
 	}
 }
@@ -442,7 +442,7 @@ func (st *Stream[T]) Completed() Ref[[]Ref[T]] {
 		return Ref[[]Ref[T]]{h: failedHandle(st.core.s, st.core.err)}
 	}
 	defer runtime.KeepAlive(st)
-	return Ref[[]Ref[T]]{h: st.core.latest().s.intern(st.core.task.Object(shared.CompletedIndex))}
+	return Ref[[]Ref[T]]{h: st.core.latest().s.intern(st.core.task.Object(model.CompletedIndex))}
 }
 
 // Close stops the producer, unless another process consumes the stream too, and
@@ -472,7 +472,7 @@ func (st *streamCore) close() {
 	}
 	frames := ipc.AppendStreamMark(nil, ipc.TypeStreamClose, st.task, 0)
 	if st.resumed { // the job has kept what its first driver held
-		frames = ipc.AppendIDs(frames, ipc.TypeLetGo, []shared.ObjectID{st.task.Object(shared.StreamIndex)})
+		frames = ipc.AppendIDs(frames, ipc.TypeLetGo, []model.ObjectID{st.task.Object(model.StreamIndex)})
 	}
 	_ = s.out.soon(frames)
 }

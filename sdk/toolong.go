@@ -3,7 +3,7 @@ package raygo
 import (
 	"fmt"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -12,9 +12,9 @@ import (
 
 const (
 	// maxOutcomes is the most bytes of the outcomes in a frame. The rest is for its header and a checkpoint.
-	maxOutcomes = ipc.MaxFrame - shared.InlineLimit - 1<<10
+	maxOutcomes = ipc.MaxFrame - model.InlineLimit - 1<<10
 	// maxNested is the most refs inside one value.
-	maxNested = maxOutcomes / len(shared.ObjectID{})
+	maxNested = maxOutcomes / len(model.ObjectID{})
 )
 
 // checkNested returns an error if a value has too many refs inside for a frame.
@@ -35,5 +35,5 @@ func (out *outbound) failIfTooLong() {
 	if out.res.Status != ipc.StatusOK {
 		what = "it has failed with an error that is too long"
 	}
-	out.fail(out.r.failure(shared.CodeApp, fmt.Sprintf("%s: %d bytes, and the limit is %d", what, size, maxOutcomes)))
+	out.fail(out.r.failure(model.CodeApp, fmt.Sprintf("%s: %d bytes, and the limit is %d", what, size, maxOutcomes)))
 }

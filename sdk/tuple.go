@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"unsafe"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -123,7 +123,7 @@ func (sc *scope) gather(ctx context.Context, e *entry, o *outcome, c *codec, p u
 	}
 	es := make([]*entry, n)
 	s.mu.Lock()
-	var want []shared.ObjectID
+	var want []model.ObjectID
 	for i := range es {
 		es[i] = s.useLocked(task.Object(uint32(i + 1)))
 		if es[i].level() == levelNothing && es[i].asked == askedNothing {

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/internal/unsaved"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -157,7 +157,7 @@ func packExecutable(archive *zip.Writer, target string, open func() (*os.File, e
 }
 
 // inheritBuild has the tasks and actors that upgraded code starts run that code too, and not the job's program.
-func (s *attachment) inheritBuild(o *shared.Options) {
+func (s *attachment) inheritBuild(o *model.Options) {
 	if s.worker == nil || o.Method != nil || o.Request != nil {
 		return
 	}

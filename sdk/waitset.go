@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -138,7 +138,7 @@ func (sc *scope) enrollWaitSet(n int, linkAt func(int) link, elsewhere bool) *wa
 	if elsewhere {
 		mode, set.level = ipc.WantExists, levelExists
 	}
-	var want []shared.ObjectID
+	var want []model.ObjectID
 	sc.s.mu.Lock()
 	for i := range n {
 		l := linkAt(i)

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/draining"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -47,7 +47,7 @@ type worker struct {
 	// classes has the functions and options that the peer has defined, by their number.
 	classes map[uint32]*workerClass
 	// resume says, for retried generators that have not begun yet, where they continue.
-	resume map[shared.TaskID]resume
+	resume map[model.TaskID]resume
 	saving *[]*handle // collects the refs in the actor's state while that is encoded
 	// shutdown says that the worker takes no new tasks, and ends once its queue is empty.
 	shutdown bool
@@ -74,13 +74,13 @@ type workerClass struct {
 	f     *function
 	// err says why tasks of the class cannot run, as when the program lacks the function. f is then
 	// nil.
-	err *shared.Failure
+	err *model.Failure
 	run func(*worker, *running)
 }
 
 func newWorker(s *attachment) *worker {
 	w := &worker{
-		s: s, classes: map[uint32]*workerClass{}, resume: map[shared.TaskID]resume{}, cleaned: make(chan struct{}, 1),
+		s: s, classes: map[uint32]*workerClass{}, resume: map[model.TaskID]resume{}, cleaned: make(chan struct{}, 1),
 	}
 	w.earlier = platform.Now()
 	w.late = time.AfterFunc(time.Hour, w.flushResults)
@@ -314,10 +314,10 @@ func resolveClass(c ipc.Class) *workerClass {
 	}
 	switch {
 	case k.f == nil:
-		k.err = shared.Fail(shared.CodeSetup, "the worker's program has no function %q: register it in a "+
+		k.err = model.Fail(model.CodeSetup, "the worker's program has no function %q: register it in a "+
 			"package-level variable of a package that the program always imports, not after the start", c.Function)
 	case k.f.role != roleOf(&c.Options):
-		k.err = shared.Fail(shared.CodeSetup, "%s is %s, and was called as %s",
+		k.err = model.Fail(model.CodeSetup, "%s is %s, and was called as %s",
 			c.Function, k.f.role, roleOf(&c.Options))
 		k.f = nil
 	case c.Signature == "":
@@ -327,7 +327,7 @@ func resolveClass(c ipc.Class) *workerClass {
 		valueHost{}.Warn(fmt.Sprintf("%s was called by a build whose structs have other fields: it runs the code of "+
 			"its own build, and gets and returns only the fields that both builds have", c.Function))
 	default:
-		k.err = shared.Fail(shared.CodeSetup, "function %q has other types in the worker's program (signature %s) "+
+		k.err = model.Fail(model.CodeSetup, "function %q has other types in the worker's program (signature %s) "+
 			"than in the driver's (%s): they are different builds", c.Function, k.f.sig, c.Signature)
 		k.f = nil
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/world"
 )
@@ -102,7 +102,7 @@ func failoverWorld(t *testing.T, seed uint64, o world.Options) {
 	if err := w.Finish(limit); err != nil {
 		t.Error(err)
 	}
-	byObject := map[raygo.ObjectID][]world.Op{}
+	byObject := map[model.ObjectID][]world.Op{}
 	for _, op := range w.History {
 		byObject[op.Object] = append(byObject[op.Object], *op)
 	}

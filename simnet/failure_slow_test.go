@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/simnet/world"
 )
 
@@ -18,7 +18,7 @@ func TestLiarsHarmNothing(t *testing.T) {
 			peers[2].Lie = world.Lie{Garbage: 0.3}
 			peers[3].Lie = world.Lie{Refuse: 0.5, Lose: 0.5}
 			peers[4].Lie = world.Lie{Garbage: 0.3, Refuse: 0.5}
-			g := program(class(retries(-1)), class(strategy(raygo.StrategySpread), retries(-1)))
+			g := program(class(retries(-1)), class(strategy(model.StrategySpread), retries(-1)))
 			for i := range 200 {
 				calls(g, 1, i%2, 50*ms, func(x *world.Task) {
 					if i >= 20 {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/simnet/world"
 )
@@ -38,11 +38,11 @@ func TestHardAffinityToADeadPeerFails(t *testing.T) {
 	calls(g, 4, 0, 100*ms, mayFail, func(x *world.Task) { x.At = 900 * ms }) // waits when it dies
 	w, j := play(t, machines(3, 2), g, at(s, crash(1)))
 	for i := range g.Tasks {
-		if c := j.Failed(i); c != raygo.CodeUnschedulable && c != raygo.CodePeerDied {
+		if c := j.Failed(i); c != model.CodeUnschedulable && c != model.CodePeerDied {
 			t.Errorf("task %d with affinity to a dead peer came to %s", i, c)
 		}
 	}
-	if j.Failed(1) != raygo.CodeUnschedulable {
+	if j.Failed(1) != model.CodeUnschedulable {
 		t.Errorf("a task with affinity to a peer that is long dead came to %s", j.Failed(1))
 	}
 	if w.Now() < 60*s || w.Now() > 90*s { // The machine is silent, so it has the grace period.
@@ -75,8 +75,8 @@ func TestLabelsAndAPeerThatJoins(t *testing.T) {
 	for selector, want := range map[string]int{
 		"zone=b": 1, "zone!=a,zone!=b": 2, "zone in (c,d)": 2, "zone !in (a,c)": 1,
 	} {
-		g := program(class(func(o *raygo.Options) {
-			o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}
+		g := program(class(func(o *model.Options) {
+			o.Strategy = model.Strategy{Kind: model.StrategyLabels, Selector: selector}
 		}))
 		calls(g, 4, 0, 50*ms)
 		peers := []world.Machine{machine(2, zone("a")), machine(2, zone("b")), machine(2, zone("c"))}
@@ -94,7 +94,7 @@ func TestLabelsAndAPeerThatJoins(t *testing.T) {
 
 // behaviour 92
 func TestManyArgumentsAreNoStorm(t *testing.T) {
-	g := program(class(strategy(raygo.StrategySpread)), class())
+	g := program(class(strategy(model.StrategySpread)), class())
 	calls(g, 10, 0, 10*ms, func(x *world.Task) { x.Size = mib })
 	calls(g, 100, 1, 20*ms, func(x *world.Task) { x.Deps = []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9} })
 	w, _ := play(t, machines(5, 4), g)
@@ -111,7 +111,7 @@ func TestManyArgumentsAreNoStorm(t *testing.T) {
 func TestManyClassesProgress(t *testing.T) {
 	g := program()
 	for k := range 20 {
-		g.Classes = append(g.Classes, class(func(o *raygo.Options) { o.CPU = raygo.Unit * raygo.Quantity(1+k%3) }))
+		g.Classes = append(g.Classes, class(func(o *model.Options) { o.CPU = model.Unit * model.Quantity(1+k%3) }))
 	}
 	for i := range 400 {
 		calls(g, 1, i%20, 100*ms)
@@ -170,7 +170,7 @@ func TestADrainingPeerTakesNothingNew(t *testing.T) {
 
 // behaviour 108, 234
 func TestAFalseDeathCompletesNothingTwice(t *testing.T) {
-	g := program(class(strategy(raygo.StrategySpread), retries(-1)))
+	g := program(class(strategy(model.StrategySpread), retries(-1)))
 	calls(g, 40, 0, 700*ms)
 	play(t, machines(4, 4), g, at(300*ms, func(w *world.World) { w.Pause(w.Peer(1), 4*s) }),
 		at(600*ms, func(w *world.World) { w.Pause(w.Peer(2), 3*s) }))
@@ -226,7 +226,7 @@ func TestNoRetriesNoObject(t *testing.T) {
 	calls(g, 1, 0, 50*ms, func(x *world.Task) { x.Size = mib })
 	calls(g, 1, 1, 50*ms, mayFail, func(x *world.Task) { x.Deps, x.At = []int{0}, 4*s })
 	_, j := play(t, machines(3, 2), g, at(s, crash(1)))
-	if c := j.Failed(1); c != raygo.CodeObjectLost || j.Runs(0) != 1 {
+	if c := j.Failed(1); c != model.CodeObjectLost || j.Runs(0) != 1 {
 		t.Errorf("the dependent of an object that was lost and may not be made again came to %s after %d runs",
 			c, j.Runs(0))
 	}
@@ -259,7 +259,7 @@ func TestALostChainIsMadeAgainInOrder(t *testing.T) {
 // What must hold 4: a large graph gives the right values while peers die and
 // come back.
 func TestGraphWhilePeersDie(t *testing.T) {
-	g := program(class(retries(-1)), class(strategy(raygo.StrategySpread), retries(-1)))
+	g := program(class(retries(-1)), class(strategy(model.StrategySpread), retries(-1)))
 	n := 10_000
 	if testmode.Reduced() {
 		n = 1000

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/simnet/world"
 )
@@ -19,7 +19,7 @@ const (
 // machine is a peer with so many CPUs.
 func machine(cpus int, set ...func(*world.Machine)) world.Machine {
 	m := world.Machine{
-		Resources:  msg.Resources{CPU: raygo.Quantity(cpus) * raygo.Unit, Memory: 1 << 34},
+		Resources:  msg.Resources{CPU: model.Quantity(cpus) * model.Unit, Memory: 1 << 34},
 		MaxWorkers: 200, Start: 30 * ms,
 	}
 	for _, f := range set {
@@ -37,19 +37,19 @@ func machines(n, cpus int) []world.Machine {
 	return out
 }
 
-func class(set ...func(*raygo.Options)) world.Class { return world.Ordinary(set...) }
+func class(set ...func(*model.Options)) world.Class { return world.Ordinary(set...) }
 
-func strategy(k raygo.StrategyKind) func(*raygo.Options) {
-	return func(o *raygo.Options) { o.Strategy.Kind = k }
+func strategy(k model.StrategyKind) func(*model.Options) {
+	return func(o *model.Options) { o.Strategy.Kind = k }
 }
 
-func affinity(peer int, soft bool) func(*raygo.Options) {
-	return func(o *raygo.Options) {
-		o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: fmt.Sprint("p", peer), Soft: soft}
+func affinity(peer int, soft bool) func(*model.Options) {
+	return func(o *model.Options) {
+		o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: fmt.Sprint("p", peer), Soft: soft}
 	}
 }
 
-func retries(n int) func(*raygo.Options) { return func(o *raygo.Options) { o.MaxRetries = n } }
+func retries(n int) func(*model.Options) { return func(o *model.Options) { o.MaxRetries = n } }
 
 // calls adds n calls of a class.
 func calls(g *world.Program, n, class int, run time.Duration, set ...func(*world.Task)) (at int) {
@@ -121,7 +121,7 @@ func TestLightLoadStaysAtHome(t *testing.T) {
 
 // behaviour 76
 func TestAboveHalfTheLessUsedPeerIsTaken(t *testing.T) {
-	g := program(class(affinity(1, false)), class(), class(strategy(raygo.StrategySpread)))
+	g := program(class(affinity(1, false)), class(), class(strategy(model.StrategySpread)))
 	calls(g, 6, 2, 50*ms) // all have the program and workers
 	calls(g, 3, 0, 3*s, func(x *world.Task) { x.At = s })
 	calls(g, 2, 1, 3*s, func(x *world.Task) { x.At = s }) // now peer 1 is nearly full and home half full
@@ -163,7 +163,7 @@ func TestChainsBalance(t *testing.T) {
 // behaviour 80
 func TestSpreadIsEven(t *testing.T) {
 	for _, n := range []int{3, 5, 12} {
-		g := program(class(strategy(raygo.StrategySpread)))
+		g := program(class(strategy(model.StrategySpread)))
 		calls(g, 10*n, 0, 50*ms)
 		_, j := play(t, machines(n, 4), g)
 		got := spread(j, 0, 10*n)
@@ -178,7 +178,7 @@ func TestSpreadIsEven(t *testing.T) {
 
 // What holds for PACK: one peer is filled before the next.
 func TestPackFillsOnePeerBeforeTheNext(t *testing.T) {
-	g := program(class(strategy(raygo.StrategyPack)))
+	g := program(class(strategy(model.StrategyPack)))
 	calls(g, 6, 0, s)
 	_, j := play(t, machines(4, 4), g)
 	if got := spread(j, 0, 6); len(got) != 2 {
@@ -241,7 +241,7 @@ func TestTasksWithoutGPUKeepOffGPUPeers(t *testing.T) {
 func TestAFullStoreSendsTheTaskElsewhere(t *testing.T) {
 	peers := machines(3, 4)
 	peers[1].Store = 8 * mib
-	g := program(class(affinity(0, false)), class(affinity(1, true)), class(strategy(raygo.StrategySpread)))
+	g := program(class(affinity(0, false)), class(affinity(1, true)), class(strategy(model.StrategySpread)))
 	calls(g, 1, 0, 10*ms, func(x *world.Task) { x.Size = 20 * mib })
 	calls(g, 6, 2, 200*ms, func(x *world.Task) { x.Deps = []int{0} })
 	_, j := play(t, peers, g)

@@ -13,13 +13,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // fakePeer answers every question with what answer gives, over a real socket.
-func fakePeer(t *testing.T, answer func(q ipc.Query) (any, *raygo.Failure)) (address string) {
+func fakePeer(t *testing.T, answer func(q ipc.Query) (any, *model.Failure)) (address string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "peer.sock")
 	l, err := net.Listen("unix", path)
@@ -43,7 +43,7 @@ func fakePeer(t *testing.T, answer func(q ipc.Query) (any, *raygo.Failure)) (add
 	return "unix://" + path
 }
 
-func speak(c *net.UnixConn, answer func(q ipc.Query) (any, *raygo.Failure)) {
+func speak(c *net.UnixConn, answer func(q ipc.Query) (any, *model.Failure)) {
 	conn := ipc.NewConn(c, 0)
 	defer conn.Close()
 	for {
@@ -102,7 +102,7 @@ var someTasks = []ipc.TaskRow{
 	},
 }
 
-func taskAnswers(q ipc.Query) (any, *raygo.Failure) {
+func taskAnswers(q ipc.Query) (any, *model.Failure) {
 	one := ipc.Asked{Asked: 1, Answered: 1}
 	switch q.Op {
 	case ipc.QueryTasks:
@@ -116,7 +116,7 @@ func taskAnswers(q ipc.Query) (any, *raygo.Failure) {
 	case ipc.QueryObjects:
 		return ipc.Rows[ipc.ObjectRow]{Peers: one}, nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "no %s here", q.Op)
+	return nil, model.Fail(model.CodeRefused, "no %s here", q.Op)
 }
 
 func TestListPrintsTheEnvelopeInJSON(t *testing.T) {
@@ -201,7 +201,7 @@ func TestARefusalIsFailureNotUsage(t *testing.T) {
 // TestTaskSummaryIsRaysLayout compares with what ray summary tasks prints.
 func TestTaskSummaryIsRaysLayout(t *testing.T) {
 	at := time.Date(2026, 7, 22, 8, 54, 38, 332537000, time.Local)
-	addr := fakePeer(t, func(ipc.Query) (any, *raygo.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *model.Failure) {
 		return ipc.Summary{Time: at, Total: 7, Peers: ipc.Asked{Asked: 1, Answered: 1}, Groups: []ipc.SummaryGroup{
 			{FuncName: "task_running_300_seconds", States: map[string]int{"RUNNING": 2}, Type: "NORMAL_TASK"},
 			{FuncName: "main.square", States: map[string]int{"RUNNING": 1, "FINISHED": 4}, Type: "NORMAL_TASK"},

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -17,7 +17,7 @@ func TestRemoveTakesCopiesThatAreMadeMeanwhile(t *testing.T) {
 	}
 	var mu sync.Mutex
 	folders := []ipc.JobFolder{at(original), at(ipc.FolderPlace{Peer: "other", Dir: "/copy"})}
-	address := fakePeer(t, func(q ipc.Query) (any, *raygo.Failure) {
+	address := fakePeer(t, func(q ipc.Query) (any, *model.Failure) {
 		if q.Op != ipc.QueryFolders {
 			return ipc.Rows[ipc.JobRow]{}, nil
 		}

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAPartialTimelineSaysSo(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *model.Failure) {
 		return ipc.Timeline{Peers: ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}}, nil
 	})
 	_, out, errOut := try(t, "timeline", "--all", "--address", addr)
@@ -20,7 +20,7 @@ func TestAPartialTimelineSaysSo(t *testing.T) {
 }
 
 func TestATimelineSaysWhatWasDropped(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *model.Failure) {
 		return ipc.Timeline{Dropped: ipc.Dropped{Spans: 7}}, nil
 	})
 	_, out, errOut := try(t, "timeline", "--all", "--address", addr)
@@ -30,14 +30,14 @@ func TestATimelineSaysWhatWasDropped(t *testing.T) {
 }
 
 func TestASummaryOfActorsSaysWhatWasDropped(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) { return ipc.Rows[ipc.ActorRow]{Forgotten: 7}, nil })
+	addr := fakePeer(t, func(ipc.Query) (any, *model.Failure) { return ipc.Rows[ipc.ActorRow]{Forgotten: 7}, nil })
 	if _, _, errOut := try(t, "summary", "actors", "--address", addr); !strings.Contains(errOut, "7 older actors") {
 		t.Error(errOut)
 	}
 }
 
 func TestStatusSaysWhatToDoAboutARememberedPeer(t *testing.T) {
-	addr := fakePeer(t, func(ipc.Query) (any, *shared.Failure) {
+	addr := fakePeer(t, func(ipc.Query) (any, *model.Failure) {
 		peers := ipc.Asked{Asked: 2, Answered: 1, Missing: []string{"far"}}
 		return ipc.ClusterStatus{Nodes: ipc.Rows[ipc.NodeRow]{Peers: peers}}, nil
 	})

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -26,7 +26,7 @@ func TestWhatARebootLeavesOfAnOpenFolder(t *testing.T) {
 		"before a sync":          {"earlier", false, 2, 1},
 	} {
 		shelf := Shelf{Dir: t.TempDir()}
-		f, err := shelf.Open(ipc.JobFolder{Job: raygo.NewJobID().String()}, "")
+		f, err := shelf.Open(ipc.JobFolder{Job: model.NewJobID().String()}, "")
 		for file, content := range map[string]string{"model": "weights", "empty": ""} {
 			err = errors.Join(err, os.WriteFile(filepath.Join(f.Held.Dir, file), []byte(content), 0o600))
 		}

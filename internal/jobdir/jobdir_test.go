@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -31,7 +31,7 @@ func must[T any](v T, err error) T {
 func newShelf(t *testing.T) Shelf { return Shelf{Dir: t.TempDir(), Retention: time.Hour} }
 
 func open(s Shelf) *Folder {
-	f := must(s.Open(ipc.JobFolder{Job: raygo.NewJobID().String()}, ""))
+	f := must(s.Open(ipc.JobFolder{Job: model.NewJobID().String()}, ""))
 	return &f
 }
 
@@ -182,7 +182,7 @@ func TestOnlyIndependentVersionsConflict(t *testing.T) {
 
 func TestAnOldPackIsKeptFromNowAndChecked(t *testing.T) {
 	s, content := newShelf(t), []byte("weights")
-	dir := filepath.Join(s.Dir, raygo.NewJobID().String())
+	dir := filepath.Join(s.Dir, model.NewJobID().String())
 	m := &ipc.Manifest{
 		Job:   ipc.JobRow{Ended: time.Unix(1, 0)},
 		Files: []ipc.JobFile{{Name: "out/model", Size: 7, SHA256: fmt.Sprintf("%x", sha256.Sum256(content))}},

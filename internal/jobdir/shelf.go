@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/lockdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -62,7 +62,7 @@ func (s Shelf) AddCopy(about ipc.JobFolder) (Folder, error) {
 
 func (s Shelf) add(about ipc.JobFolder, elsewhere string) (f Folder, err error) {
 	f.JobFolder = about
-	if _, err := raygo.ParseJobID(about.Job); err != nil {
+	if _, err := model.ParseJobID(about.Job); err != nil {
 		return f, err
 	}
 	if err := os.MkdirAll(s.Dir, 0o700); err != nil {
@@ -127,7 +127,7 @@ func (s Shelf) Folders() iter.Seq2[Folder, error] {
 		}
 		for _, e := range entries {
 			job, _, _ := strings.Cut(e.Name(), "-")
-			if _, err := raygo.ParseJobID(job); err != nil || !e.IsDir() {
+			if _, err := model.ParseJobID(job); err != nil || !e.IsDir() {
 				continue
 			}
 			f, err := s.read(job, filepath.Join(s.Dir, e.Name()))

@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // member is what a batch does not say of a class: the actor and the placement group that its tasks belong to, and
 // the function behind their name.
 type member struct {
-	Actor raygo.TaskID `cbor:"1,keyasint,omitzero"`
-	Group raygo.TaskID `cbor:"2,keyasint,omitzero"`
+	Actor model.TaskID `cbor:"1,keyasint,omitzero"`
+	Group model.TaskID `cbor:"2,keyasint,omitzero"`
 
 	Original string `cbor:"3,keyasint,omitempty"`
 }
@@ -34,7 +34,7 @@ type Rows struct {
 }
 
 // AddRows records rows of a job. Call it before Job records the job's end.
-func (a *Files) AddRows(job raygo.JobID, rows *Rows) error {
+func (a *Files) AddRows(job model.JobID, rows *Rows) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	k := a.toWrite(job)
@@ -65,7 +65,7 @@ func writeRows[R any](a *Files, k *kept, kind byte, rows []R) (tooLarge error) {
 }
 
 // ReadRows calls actor and group with the rows of a job, in the order in which they were added.
-func (a *Files) ReadRows(job raygo.JobID, actor func(*ipc.ActorRow), group func(*ipc.GroupRow)) error {
+func (a *Files) ReadRows(job model.JobID, actor func(*ipc.ActorRow), group func(*ipc.GroupRow)) error {
 	_, err := a.eachRecord(job, func(kind byte, body []byte) bool {
 		switch kind {
 		case kindActor:

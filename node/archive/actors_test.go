@@ -4,15 +4,15 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestActorsAndGroupsAreThereAgain(t *testing.T) {
-	dir, job := t.TempDir(), raygo.NewJobID()
+	dir, job := t.TempDir(), model.NewJobID()
 	a := open(t, dir, 1<<20)
 	must(t, a.Job(begun(job)))
-	call := &Class{Function: "Model.predict", Actor: raygo.NewTaskID(job, 1, 1), Group: raygo.NewTaskID(job, 1, 2)}
+	call := &Class{Function: "Model.predict", Actor: model.NewTaskID(job, 1, 1), Group: model.NewTaskID(job, 1, 2)}
 	mixed, plain := attempts(job, 0, 3), attempts(job, 3, 3)
 	mixed[1].Class = call
 	must(t, a.Add(job, mixed, 0))

@@ -17,7 +17,7 @@
 package archive
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -28,15 +28,15 @@ type Archive interface {
 	// has ended, then with its counts.
 	Job(row *ipc.JobRow, counts ...Count) error
 	// Add records ended attempts of a job. lost counts earlier attempts that could not be recorded.
-	Add(job raygo.JobID, ended []Attempt, lost int) error
+	Add(job model.JobID, ended []Attempt, lost int) error
 	// Jobs returns the last state of each job, oldest first. A job that was still running when its
 	// peer stopped has no end time.
 	Jobs() []ipc.JobRow
 	// Read calls f with the attempts of a job, in the order in which they ended, and says
 	// how many are missing. f may not keep the Attempt.
-	Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
+	Read(job model.JobID, f func(*Attempt)) (missing int, err error)
 	// Counts returns the counts from the last call of Job.
-	Counts(job raygo.JobID) ([]Count, error)
+	Counts(job model.JobID) ([]Count, error)
 	// Runs replaces the snapshot of unfinished tasks, and Ran reads it back.
 	Runs(*Running) error
 	Ran() Running
@@ -44,13 +44,13 @@ type Archive interface {
 
 // Attempt is one execution that ended. Times are in Unix nanoseconds, 0 for never.
 type Attempt struct {
-	Task, Parent raygo.TaskID
+	Task, Parent model.TaskID
 	Class        *Class
 	Peer         string // that ran it; "" for this peer
 	PID          int    // of its worker
 	Number       uint32 // of the attempt
 	Depth        int
-	State        raygo.TaskState
+	State        model.TaskState
 	Failure      *Failure // nil for none
 	Created      int64
 	Started      int64
@@ -64,13 +64,13 @@ type Class struct {
 	Function  string // or the name that the calls were given
 	Original  string // the function, if they were given a name
 	Resources map[string]float64
-	Actor     raygo.TaskID // that they create or call; zero for none
-	Group     raygo.TaskID // their placement group; zero for none
+	Actor     model.TaskID // that they create or call; zero for none
+	Group     model.TaskID // their placement group; zero for none
 }
 
 // Failure is why an attempt failed.
 type Failure struct {
-	Code    raygo.Code
+	Code    model.Code
 	Message string
 	Stack   string
 	// The task that failed first, if that is another one, and its function.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A batch is a list of items, each starting with a byte for its kind. Classes, peers and failures
@@ -41,9 +41,9 @@ const maxShared = 1 << 16
 
 // last holds the values that the next attempt's deltas refer to.
 type last struct {
-	proc   raygo.ProcID
+	proc   model.ProcID
 	seq    uint32
-	parent raygo.TaskID
+	parent model.TaskID
 	ended  int64
 }
 
@@ -140,7 +140,7 @@ func (w *writer) attempt(a *Attempt) {
 		flags |= sameSubmitter
 	}
 	switch a.Parent {
-	case raygo.TaskID{}:
+	case model.TaskID{}:
 		flags |= noParent
 	case l.parent:
 		flags |= sameParent
@@ -191,7 +191,7 @@ type reader struct {
 }
 
 // readBatch calls f with each attempt.
-func readBatch(job raygo.JobID, b []byte, members []member, f func(*Attempt)) error {
+func readBatch(job model.JobID, b []byte, members []member, f func(*Attempt)) error {
 	r := &reader{b: b, members: members, peers: []string{""}, failures: []*Failure{nil}}
 	for len(r.b) > 0 {
 		if len(r.classes) > maxShared || len(r.peers) > maxShared || len(r.failures) > maxShared {
@@ -203,9 +203,9 @@ func readBatch(job raygo.JobID, b []byte, members []member, f func(*Attempt)) er
 		case itemPeer:
 			r.peers = append(r.peers, r.text())
 		case itemFailure:
-			r.failures = append(r.failures, &Failure{Code: raygo.Code(r.uint()), Message: r.text(), Stack: r.text()})
+			r.failures = append(r.failures, &Failure{Code: model.Code(r.uint()), Message: r.text(), Stack: r.text()})
 		case itemPassed:
-			r.failures = append(r.failures, &Failure{raygo.Code(r.uint()), r.text(), r.text(), r.text(), r.text()})
+			r.failures = append(r.failures, &Failure{model.Code(r.uint()), r.text(), r.text(), r.text(), r.text()})
 		case itemAttempt:
 			if a := r.attempt(job); !r.bad {
 				f(&a)
@@ -287,14 +287,14 @@ func pick[T any](r *reader, all []T) (v T) {
 	return all[i]
 }
 
-func (r *reader) attempt(job raygo.JobID) (a Attempt) {
+func (r *reader) attempt(job model.JobID) (a Attempt) {
 	l, flags := &r.last, r.byte()
-	a.State, a.Retried, a.Rerun = raygo.TaskState(r.byte()), flags&retried != 0, flags&rerun != 0
+	a.State, a.Retried, a.Rerun = model.TaskState(r.byte()), flags&retried != 0, flags&rerun != 0
 	if flags&sameSubmitter == 0 {
-		l.proc = raygo.ProcID(binary.BigEndian.Uint64(r.take(8)))
+		l.proc = model.ProcID(binary.BigEndian.Uint64(r.take(8)))
 	}
 	l.seq = uint32(int64(l.seq) + r.int())
-	a.Task = raygo.NewTaskID(job, l.proc, l.seq)
+	a.Task = model.NewTaskID(job, l.proc, l.seq)
 	switch {
 	case flags&noParent != 0:
 	case flags&sameParent != 0:

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/eviction"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -31,11 +31,11 @@ var ErrFull = errors.New("the history's size limit is too small")
 type Files struct {
 	dir   string
 	limit int64
-	cut   []raygo.JobID // see Cut
+	cut   []model.JobID // see Cut
 
 	mu      sync.Mutex // guards all below
-	jobs    map[raygo.JobID]*kept
-	emptied map[raygo.JobID]*kept // running jobs whose segments were all removed
+	jobs    map[model.JobID]*kept
+	emptied map[model.JobID]*kept // running jobs whose segments were all removed
 	order   []*segment            // the oldest first
 	size    int64                 // on disk
 	next    uint64                // number of the next segment
@@ -45,7 +45,7 @@ type Files struct {
 
 // kept is what the archive holds in memory about a job.
 type kept struct {
-	id       raygo.JobID
+	id       model.JobID
 	row      ipc.JobRow
 	told     int // attempts that were added or lost so far
 	segments []*segment
@@ -88,14 +88,14 @@ func Open(dir string, limit int64) (*Files, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the history: %w", err)
 	}
-	a := &Files{dir: dir, limit: limit, jobs: map[raygo.JobID]*kept{}, emptied: map[raygo.JobID]*kept{}}
+	a := &Files{dir: dir, limit: limit, jobs: map[model.JobID]*kept{}, emptied: map[model.JobID]*kept{}}
 	for _, name := range names {
 		var number uint64
 		var text string
 		if n, _ := fmt.Sscanf(name.Name(), "%16x-%s", &number, &text); n != 2 {
 			continue // not ours
 		}
-		id, err := raygo.ParseJobID(text)
+		id, err := model.ParseJobID(text)
 		if err != nil {
 			continue
 		}
@@ -108,7 +108,7 @@ func Open(dir string, limit int64) (*Files, error) {
 }
 
 // enter loads an existing segment.
-func (a *Files) enter(id raygo.JobID, number uint64) error {
+func (a *Files) enter(id model.JobID, number uint64) error {
 	k := a.jobs[id]
 	if k == nil {
 		k = &kept{id: id}
@@ -182,7 +182,7 @@ func lastState(f *os.File, size int64) (st state, _ int64, err error) {
 
 // Job implements Archive.
 func (a *Files) Job(row *ipc.JobRow, counts ...Count) error {
-	id, err := raygo.ParseJobID(row.JobID)
+	id, err := model.ParseJobID(row.JobID)
 	if err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (a *Files) Job(row *ipc.JobRow, counts ...Count) error {
 
 // toWrite returns a job that is about to be written to, or nil if it is unknown. It brings back one whose segments were
 // all removed. mu is held.
-func (a *Files) toWrite(id raygo.JobID) *kept {
+func (a *Files) toWrite(id model.JobID) *kept {
 	if k := a.emptied[id]; k != nil {
 		delete(a.emptied, id)
 		a.jobs[id] = k
@@ -213,7 +213,7 @@ func (k *kept) state(b []byte, counts []Count) []byte {
 }
 
 // Add implements Archive.
-func (a *Files) Add(job raygo.JobID, ended []Attempt, lost int) (err error) {
+func (a *Files) Add(job model.JobID, ended []Attempt, lost int) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	k := a.toWrite(job)
@@ -305,14 +305,14 @@ func (a *Files) firstToGo(but *segment) int {
 	if a.size <= limit { // Only the number of jobs is too high, so a large one is not in the way.
 		limit = math.MaxInt64
 	}
-	others := func(yield func(raygo.JobID, int64) bool) {
+	others := func(yield func(model.JobID, int64) bool) {
 		for _, s := range a.order {
 			if s != but && !yield(s.job.id, s.onDisk()) {
 				return
 			}
 		}
 	}
-	job := eviction.Choose(others, limit, func(id raygo.JobID) bool { return a.jobs[id] != nil && a.jobs[id].running })
+	job := eviction.Choose(others, limit, func(id model.JobID) bool { return a.jobs[id] != nil && a.jobs[id].running })
 	return slices.IndexFunc(a.order, func(s *segment) bool { return s != but && s.job.id == job })
 }
 
@@ -330,7 +330,7 @@ func (a *Files) Jobs() []ipc.JobRow {
 }
 
 // Cut lists the jobs of which Open has found a damaged segment.
-func (a *Files) Cut() []raygo.JobID { return a.cut }
+func (a *Files) Cut() []model.JobID { return a.cut }
 
 // Size is how many bytes the archive takes on disk.
 func (a *Files) Size() int64 {
@@ -340,7 +340,7 @@ func (a *Files) Size() int64 {
 }
 
 // Read implements Archive.
-func (a *Files) Read(job raygo.JobID, f func(*Attempt)) (missing int, err error) {
+func (a *Files) Read(job model.JobID, f func(*Attempt)) (missing int, err error) {
 	r := reading{job: job, f: f}
 	told, err := a.eachRecord(job, r.record)
 	if err == nil {
@@ -351,7 +351,7 @@ func (a *Files) Read(job raygo.JobID, f func(*Attempt)) (missing int, err error)
 
 // eachRecord calls f with the records of a job, and returns how many attempts the archive was told of. It leaves a
 // segment at the first damage, or when f returns false.
-func (a *Files) eachRecord(job raygo.JobID, f func(kind byte, body []byte) bool) (told int, err error) {
+func (a *Files) eachRecord(job model.JobID, f func(kind byte, body []byte) bool) (told int, err error) {
 	a.mu.Lock()
 	k := a.jobs[job]
 	var segments []segment
@@ -394,7 +394,7 @@ func readSegment(path string, size int64, each func(kind byte, body []byte) bool
 
 // reading counts what is read of a job, and what is missing.
 type reading struct {
-	job     raygo.JobID
+	job     model.JobID
 	f       func(*Attempt)
 	seen    int // attempts, with those that are missing
 	missing int

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,22 +22,22 @@ var (
 )
 
 // attempts are some of a job, of all kinds.
-func attempts(job raygo.JobID, from, n int) []Attempt {
+func attempts(job model.JobID, from, n int) []Attempt {
 	all := make([]Attempt, n)
 	for i := range all {
 		k := from + i
 		a := &all[i]
 		*a = Attempt{
-			Task: raygo.NewTaskID(job, raygo.ProcID(1+k/100), uint32(k)), Class: square, State: raygo.Finished,
+			Task: model.NewTaskID(job, model.ProcID(1+k/100), uint32(k)), Class: square, State: model.Finished,
 			PID: 100 + k%3, Number: uint32(k % 2), Depth: k % 4, Created: int64(1e18) + int64(k),
 			Started: int64(1e18) + int64(2*k), Ended: int64(1e18) + int64(3*k),
 		}
 		if k%5 == 0 {
-			a.Parent, a.Peer, a.Class = raygo.NewTaskID(job, 9, uint32(k/10)), "12D3"+fmt.Sprint(k%2), cube
+			a.Parent, a.Peer, a.Class = model.NewTaskID(job, 9, uint32(k/10)), "12D3"+fmt.Sprint(k%2), cube
 		}
 		if k%7 == 0 {
-			a.State, a.Failure = raygo.Failed, &Failure{
-				raygo.CodeApp, "no " + fmt.Sprint(k%3), "at line 3", strings.Repeat("c", k%3), strings.Repeat("f", k%3),
+			a.State, a.Failure = model.Failed, &Failure{
+				model.CodeApp, "no " + fmt.Sprint(k%3), "at line 3", strings.Repeat("c", k%3), strings.Repeat("f", k%3),
 			}
 		}
 		if k%11 == 0 {
@@ -47,7 +47,7 @@ func attempts(job raygo.JobID, from, n int) []Attempt {
 	return all
 }
 
-func begun(id raygo.JobID) *ipc.JobRow {
+func begun(id model.JobID) *ipc.JobRow {
 	return &ipc.JobRow{JobID: id.String(), Name: "n", State: ipc.JobRunning, BelongsTo: "me"}
 }
 
@@ -68,7 +68,7 @@ func must(t testing.TB, err error) {
 }
 
 // read is what an archive has of a job.
-func read(t testing.TB, a Archive, id raygo.JobID) (all []Attempt, missing int) {
+func read(t testing.TB, a Archive, id model.JobID) (all []Attempt, missing int) {
 	t.Helper()
 	missing, err := a.Read(id, func(x *Attempt) { all = append(all, *x) })
 	must(t, err)
@@ -78,8 +78,8 @@ func read(t testing.TB, a Archive, id raygo.JobID) (all []Attempt, missing int) 
 func TestWhatRanIsThereAgain(t *testing.T) {
 	dir := t.TempDir()
 	a := open(t, dir, 1<<20)
-	one, two := raygo.NewJobID(), raygo.NewJobID()
-	for _, id := range []raygo.JobID{one, two} {
+	one, two := model.NewJobID(), model.NewJobID()
+	for _, id := range []model.JobID{one, two} {
 		must(t, a.Job(begun(id)))
 	}
 	must(t, a.Add(one, attempts(one, 0, 300), 0))
@@ -99,7 +99,7 @@ func TestWhatRanIsThereAgain(t *testing.T) {
 		}
 		a = open(t, dir, 1<<20)
 	}
-	if _, err := a.Read(raygo.NewJobID(), nil); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := a.Read(model.NewJobID(), nil); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the history of a job that is not there: %v", err)
 	}
 	files, err := os.ReadDir(dir)
@@ -114,7 +114,7 @@ func TestWhatRanIsThereAgain(t *testing.T) {
 // However it ends, a file is cut where it is whole, and goes on from there.
 func TestHalfAnEndIsCutOff(t *testing.T) {
 	from := t.TempDir()
-	a, id := open(t, from, 1<<20), raygo.NewJobID()
+	a, id := open(t, from, 1<<20), model.NewJobID()
 	must(t, a.Job(begun(id)))
 	sizes := []int64{a.order[0].size}
 	for i := range 4 {
@@ -156,9 +156,9 @@ func TestTheOldestGoes(t *testing.T) {
 	const limit = 256 << 10
 	dir := t.TempDir()
 	a := open(t, dir, limit)
-	var ids []raygo.JobID
+	var ids []model.JobID
 	for i := range 20 {
-		id := raygo.NewJobID()
+		id := model.NewJobID()
 		ids = append(ids, id)
 		must(t, a.Job(begun(id)))
 		must(t, a.Add(id, attempts(id, 0, 2000), 0))
@@ -187,7 +187,7 @@ func TestTheOldestGoes(t *testing.T) {
 }
 
 func TestABusyJobDoesNotPushAQuietOneOut(t *testing.T) {
-	a, quiet, busy := open(t, t.TempDir(), 256<<10), raygo.NewJobID(), raygo.NewJobID()
+	a, quiet, busy := open(t, t.TempDir(), 256<<10), model.NewJobID(), model.NewJobID()
 	must(t, a.Job(begun(quiet)))
 	must(t, a.Add(quiet, attempts(quiet, 0, 3), 0))
 	must(t, a.Job(begun(busy)))
@@ -202,11 +202,11 @@ func TestABusyJobDoesNotPushAQuietOneOut(t *testing.T) {
 
 func TestARunningJobGivesWayOnlyToOthersThatRun(t *testing.T) {
 	for othersEnd, wantMissing := range map[bool]int{true: 0, false: 3} {
-		a, first := open(t, t.TempDir(), 16*leastOnDisk), raygo.NewJobID()
+		a, first := open(t, t.TempDir(), 16*leastOnDisk), model.NewJobID()
 		must(t, a.Job(begun(first)))
 		must(t, a.Add(first, attempts(first, 0, 3), 0))
 		for range 20 {
-			row := begun(raygo.NewJobID())
+			row := begun(model.NewJobID())
 			if othersEnd {
 				row.Ended = time.Now()
 			}
@@ -222,7 +222,7 @@ func TestARunningJobGivesWayOnlyToOthersThatRun(t *testing.T) {
 func TestManySmallJobsAreBounded(t *testing.T) {
 	a := open(t, t.TempDir(), 1<<30)
 	for range MaxJobs + 5 {
-		must(t, a.Job(begun(raygo.NewJobID())))
+		must(t, a.Job(begun(model.NewJobID())))
 	}
 	if files, err := os.ReadDir(a.dir); err != nil || len(files) != MaxJobs || len(a.Jobs()) != MaxJobs {
 		t.Errorf("%d files of %d jobs, want %d: %v", len(files), len(a.Jobs()), MaxJobs, err)
@@ -230,7 +230,7 @@ func TestManySmallJobsAreBounded(t *testing.T) {
 }
 
 func TestLongTextsAreCut(t *testing.T) {
-	a, id := open(t, t.TempDir(), 1<<20), raygo.NewJobID()
+	a, id := open(t, t.TempDir(), 1<<20), model.NewJobID()
 	must(t, a.Job(begun(id)))
 	x := attempts(id, 1, 1)
 	x[0].Failure = &Failure{Message: strings.Repeat("é", MaxMessage), Stack: strings.Repeat("s", 2*MaxStack)}
@@ -243,7 +243,7 @@ func TestLongTextsAreCut(t *testing.T) {
 }
 
 func FuzzBatch(f *testing.F) {
-	id := raygo.NewJobID()
+	id := model.NewJobID()
 	w := newWriter(nil)
 	for _, a := range attempts(id, 0, 40) {
 		w.attempt(&a)
@@ -264,7 +264,7 @@ func FuzzBatch(f *testing.F) {
 }
 
 func FuzzSegment(f *testing.F) {
-	id := raygo.NewJobID()
+	id := model.NewJobID()
 	a := open(f, f.TempDir(), 1<<20)
 	must(f, a.Job(begun(id)))
 	must(f, a.Add(id, attempts(id, 0, 40), 3))
@@ -282,7 +282,7 @@ func FuzzSegment(f *testing.F) {
 }
 
 func BenchmarkAdd(b *testing.B) {
-	a, id := open(b, b.TempDir(), 64<<20), raygo.NewJobID()
+	a, id := open(b, b.TempDir(), 64<<20), model.NewJobID()
 	must(b, a.Job(begun(id)))
 	some := attempts(id, 0, 1000)
 	for i := range some {
@@ -297,7 +297,7 @@ func BenchmarkAdd(b *testing.B) {
 func TestTheHistoryCatchesUpWhenItsDiskWorksAgain(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "history")
 	a := open(t, dir, 1<<20)
-	id := raygo.NewJobID()
+	id := model.NewJobID()
 	must(t, os.Remove(dir))
 	if a.Job(begun(id)) == nil || a.Add(id, attempts(id, 0, 10), 0) == nil || a.CatchUp() == nil {
 		t.Fatal("a write is reported as done")

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -78,7 +78,7 @@ func (a *Files) Ran() (r Running) {
 }
 
 // Counts implements Archive.
-func (a *Files) Counts(job raygo.JobID) ([]Count, error) {
+func (a *Files) Counts(job model.JobID) ([]Count, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	k := a.jobs[job]

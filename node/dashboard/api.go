@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -235,11 +235,11 @@ func refuse(w http.ResponseWriter, status int, err error) {
 
 // statusOf maps an error to an HTTP status. A peer's refusal gets a different one than no answer.
 func statusOf(err error) int {
-	var f *raygo.Failure
+	var f *model.Failure
 	switch {
-	case errors.As(err, &f) && f.Code == raygo.CodeNotYours:
+	case errors.As(err, &f) && f.Code == model.CodeNotYours:
 		return http.StatusForbidden
-	case errors.As(err, &f) && f.Code == raygo.CodeQueueFull:
+	case errors.As(err, &f) && f.Code == model.CodeQueueFull:
 		return http.StatusServiceUnavailable
 	case errors.As(err, &f):
 		return http.StatusBadRequest

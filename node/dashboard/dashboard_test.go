@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/dashboard"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,7 +18,7 @@ type answers map[string][]any
 func (a answers) Ask(_ context.Context, q *ipc.Query, fn func([]byte) error) error {
 	parts, ok := a[q.Op]
 	if !ok {
-		return raygo.Fail(raygo.CodeRefused, "this peer does not know the question %q", q.Op)
+		return model.Fail(model.CodeRefused, "this peer does not know the question %q", q.Op)
 	}
 	for _, v := range parts {
 		if err := fn(ipc.Marshal(v)); err != nil {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -80,8 +80,8 @@ func smallJobs() []fakeJob {
 			name: "basics", begins: 9 * time.Second, state: ipc.JobFailed, reason: "exit status 1: the deadline passed",
 			funcs: []fakeFunc{
 				{
-					name: "main.slow", n: 6, mean: 2 * time.Second, fails: 2, failures: []raygo.Failure{
-						{Code: raygo.CodeTaskTimeout, Message: "it ran longer than its Timeout of 2s"},
+					name: "main.slow", n: 6, mean: 2 * time.Second, fails: 2, failures: []model.Failure{
+						{Code: model.CodeTaskTimeout, Message: "it ran longer than its Timeout of 2s"},
 					},
 				},
 			},
@@ -94,8 +94,8 @@ func indexJob(begins time.Duration, size int) fakeJob {
 		{name: "main.readBatch", n: 90 * size, mean: 600 * time.Millisecond, to: 0.3},
 		{
 			name: "main.countWords", n: 120 * size, mean: 1100 * time.Millisecond, from: 0.05, to: 0.8, fails: 450,
-			failures: []raygo.Failure{
-				{Code: raygo.CodeApp, Message: "read src/unicode/tables.go: line 8123 is longer than 65536 bytes"},
+			failures: []model.Failure{
+				{Code: model.CodeApp, Message: "read src/unicode/tables.go: line 8123 is longer than 65536 bytes"},
 			},
 		},
 		{name: "main.merge", n: 30 * size, mean: 400 * time.Millisecond, from: 0.2, to: 1},
@@ -128,8 +128,8 @@ func sweepJob(i int) fakeJob {
 			mean: time.Duration(300+id(i, k)%2500) * time.Millisecond, to: 0.9,
 		}
 		if k%7 == 3 {
-			fn.fails, fn.failures = 900, []raygo.Failure{
-				{Code: raygo.CodeApp, Message: fmt.Sprintf("the step did not converge after %d rounds", 100*k)},
+			fn.fails, fn.failures = 900, []model.Failure{
+				{Code: model.CodeApp, Message: fmt.Sprintf("the step did not converge after %d rounds", 100*k)},
 			}
 		}
 		j.funcs = append(j.funcs, fn)
@@ -142,24 +142,24 @@ func brokenJob() fakeJob {
 	return fakeJob{
 		name: "ingest", begins: 5 * time.Second, span: 10 * time.Minute, state: ipc.JobFailed, reason: "exit status 1",
 		funcs: []fakeFunc{
-			{name: "main.fetch", n: 3000, mean: 900 * time.Millisecond, to: 0.9, fails: 5, failures: []raygo.Failure{
+			{name: "main.fetch", n: 3000, mean: 900 * time.Millisecond, to: 0.9, fails: 5, failures: []model.Failure{
 				{
-					Code:    raygo.CodeApp,
+					Code:    model.CodeApp,
 					Message: `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`,
 				},
 				{
-					Code: raygo.CodeApp, Message: `parse: ` +
+					Code: model.CodeApp, Message: `parse: ` +
 						`unexpected <img src=x onerror="document.title='owned'"><script>alert(1)</script>`,
 				},
-				{Code: raygo.CodePeerDied, Message: "peer 12D3KooWL… died while it ran; MaxRetries(3) is used up"},
+				{Code: model.CodePeerDied, Message: "peer 12D3KooWL… died while it ran; MaxRetries(3) is used up"},
 			}},
-			{name: "main.load", n: 400, mean: 2 * time.Second, from: 0.1, to: 1, fails: 3, failures: []raygo.Failure{
+			{name: "main.load", n: 400, mean: 2 * time.Second, from: 0.1, to: 1, fails: 3, failures: []model.Failure{
 				{
-					Code:    raygo.CodeOutOfMemory,
+					Code:    model.CodeOutOfMemory,
 					Message: "killed for memory: 95.2 % of 16384 MiB are in use, the limit is 95.0 %",
 				},
 				{
-					Code:     raygo.CodeApp,
+					Code:     model.CodeApp,
 					Message:  `get "http://10.0.0.9/part-0812": dial tcp 10.0.0.9:80: connect: connection refused`,
 					Function: "main.fetch",
 				},
@@ -220,7 +220,7 @@ func (f *fake) Ask(ctx context.Context, q *ipc.Query, fn func([]byte) error) err
 	case ipc.QueryTimeline:
 		v = &ipc.Timeline{Events: []ipc.TraceEvent{{Name: "main.square", Phase: "X", TS: 1, Dur: 5}}}
 	default:
-		err = raygo.Fail(raygo.CodeRefused, "this peer does not know the question %q", q.Op)
+		err = model.Fail(model.CodeRefused, "this peer does not know the question %q", q.Op)
 	}
 	if err != nil {
 		return err
@@ -272,9 +272,9 @@ func (f *fake) jobRows(at time.Duration) *ipc.Rows[ipc.JobRow] {
 			row.Tasks++
 			last = max(last, r.end)
 			switch f.state(r, at) {
-			case raygo.Finished:
+			case model.Finished:
 				row.Finished++
-			case raygo.Failed:
+			case model.Failed:
 				row.Failed++
 			}
 		}

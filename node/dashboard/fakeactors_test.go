@@ -3,7 +3,7 @@ package dashboard_test
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -11,7 +11,7 @@ import (
 const hostile = `<img src=x onerror="document.title='owned'">`
 
 // memberID is the ID of an actor or a group of the first job.
-func (f *fake) memberID(n uint32) string { return raygo.NewTaskID(f.jobs[0].id, 1<<40, n).String() }
+func (f *fake) memberID(n uint32) string { return model.NewTaskID(f.jobs[0].id, 1<<40, n).String() }
 
 func (f *fake) actorRows(q *ipc.Query) *ipc.Rows[ipc.ActorRow] {
 	rows := &ipc.Rows[ipc.ActorRow]{Rows: []ipc.ActorRow{}, Peers: f.asked()}

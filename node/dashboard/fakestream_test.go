@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -38,9 +38,9 @@ func (f *fake) stream(q *ipc.Query, now time.Duration) *ipc.Stream {
 		start, end := (r.start - from).Microseconds(), (min(r.end, now) - from).Microseconds()
 		b := ipc.Bar{Start: start, End: end, Kind: ipc.BarRan, Function: n, TaskID: f.taskID(r).String()}
 		switch f.state(r, now) {
-		case raygo.Running:
+		case model.Running:
 			b.Kind = ipc.BarRunning
-		case raygo.Failed:
+		case model.Failed:
 			b.Kind = ipc.BarFailed
 		}
 		lane := &workers[r.worker]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -14,14 +14,14 @@ import (
 func (f *fake) explain(task string, at time.Duration) (*ipc.Explanation, error) {
 	i := slices.IndexFunc(f.runs, func(r run) bool { return f.taskID(&r).String() == task })
 	if i < 0 {
-		return nil, raygo.Fail(raygo.CodeRefused, "task %s is not known: it ended long ago, or its peer is gone", task)
+		return nil, model.Fail(model.CodeRefused, "task %s is not known: it ended long ago, or its peer is gone", task)
 	}
 	r := &f.runs[i]
 	row := f.row(r, at)
 	x := &ipc.Explanation{
 		Task: row, Detail: &ipc.TaskDetail{Attempts: []ipc.TaskRow{row}, Replay: "raygo replay " + task},
 	}
-	if f.state(r, at) == raygo.Failed {
+	if f.state(r, at) == model.Failed {
 		first := row
 		first.Started, first.Ended = row.Started.Add(-3*time.Second), row.Started.Add(-time.Second)
 		x.Task.Attempt = 1
@@ -49,14 +49,14 @@ func (f *fake) explain(task string, at time.Duration) (*ipc.Explanation, error) 
 	slices.SortFunc(x.Detail.Bids, func(a, b ipc.Bid) int { return int(a.Total - b.Total) })
 	x.Decisions = []string{fmt.Sprintf("peer %s was chosen from %d candidates", row.PeerID, len(f.peers))}
 	id := f.taskID(r)
-	before := raygo.NewTaskID(id.Job(), id.Proc(), max(id.Seq(), 2)-1)
+	before := model.NewTaskID(id.Job(), id.Proc(), max(id.Seq(), 2)-1)
 	x.Detail.Arguments = []ipc.ObjectRow{
 		{
 			ObjectID: before.Object(0).String(), State: "IN_MEMORY", Size: 8 << 20, TaskID: before.String(),
 			FuncName: "main.readBatch", Holders: slices.Compact([]string{f.peers[0].PeerID, row.PeerID}),
 		},
 	}
-	if f.state(r, at) == raygo.Finished {
+	if f.state(r, at) == model.Finished {
 		x.Detail.Results = []ipc.ObjectRow{
 			{
 				ObjectID: id.Object(0).String(), State: "IN_MEMORY", Size: 312 << 10, TaskID: task,

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -22,7 +22,7 @@ type fakeFunc struct {
 	from, to  float64 // when in the job's span the first and the last have their arguments
 	resources map[string]float64
 	fails     int // one in so many; 0: none
-	failures  []raygo.Failure
+	failures  []model.Failure
 }
 
 // fakeJob is a program that makes tasks. It begins at a moment after the cluster's start.
@@ -34,7 +34,7 @@ type fakeJob struct {
 	reason string
 	funcs  []fakeFunc
 
-	id raygo.JobID
+	id model.JobID
 }
 
 // run is one task, which has one attempt.
@@ -109,22 +109,22 @@ func plan(jobs []fakeJob, workers int) []run {
 	return runs
 }
 
-func (f *fake) taskID(r *run) raygo.TaskID {
-	return raygo.NewTaskID(f.jobs[r.job].id, raygo.ProcID(id("driver", r.job)&^0xffffffff|1), r.seq)
+func (f *fake) taskID(r *run) model.TaskID {
+	return model.NewTaskID(f.jobs[r.job].id, model.ProcID(id("driver", r.job)&^0xffffffff|1), r.seq)
 }
 
-func (f *fake) state(r *run, at time.Duration) raygo.TaskState {
+func (f *fake) state(r *run, at time.Duration) model.TaskState {
 	switch {
 	case at < r.ready:
-		return raygo.PendingArgsAvail
+		return model.PendingArgsAvail
 	case at < r.start:
-		return raygo.PendingNodeAssignment
+		return model.PendingNodeAssignment
 	case at < r.end:
-		return raygo.Running
+		return model.Running
 	case r.failed:
-		return raygo.Failed
+		return model.Failed
 	}
-	return raygo.Finished
+	return model.Finished
 }
 
 // row is a task as lists have it.
@@ -142,16 +142,16 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 		t.Resources = fn.resources
 	}
 	switch state {
-	case raygo.PendingArgsAvail:
+	case model.PendingArgsAvail:
 		t.Reason = "it waits for 1 argument to be ready"
 		return t
-	case raygo.PendingNodeAssignment:
+	case model.PendingNodeAssignment:
 		t.Reason = fmt.Sprintf("all peers are busy; %d peers could run it (this one and %d more), "+
 			"and it starts when one has free resources", len(f.peers), len(f.peers)-1)
 		return t
 	}
 	t.Started, t.PeerID, t.WorkerPID = f.origin.Add(r.start), f.peerOf(r.worker), 4000+int(r.worker)
-	if state == raygo.Running {
+	if state == model.Running {
 		t.Reason = fmt.Sprintf("it runs in process %d", t.WorkerPID)
 		if id(r.seq)%3 == 0 {
 			t.Progress = fmt.Sprintf("%d of 200", 200*(at-r.start)/(r.end-r.start))
@@ -159,7 +159,7 @@ func (f *fake) row(r *run, at time.Duration) ipc.TaskRow {
 		return t
 	}
 	t.Ended = f.origin.Add(r.end)
-	if state == raygo.Failed {
+	if state == model.Failed {
 		why := fn.failures[id("why", r.seq)%uint64(len(fn.failures))]
 		t.ErrorType, t.ErrorMessage = why.Code.String(), why.Message
 		t.CauseFuncName = why.Function
@@ -187,20 +187,20 @@ func (f *fake) functions(job string, at time.Duration) *ipc.Functions {
 		}
 		state := f.state(r, at)
 		row.States[state.String()]++
-		if state >= raygo.Running {
+		if state >= model.Running {
 			row.Wait.Add(r.start - j.begins)
 		}
-		if state == raygo.Running {
+		if state == model.Running {
 			row.Ran += at - r.start
 		}
-		if state < raygo.Finished {
+		if state < model.Finished {
 			continue
 		}
 		row.Run.Add(r.end - r.start)
 		if at-r.end < 10*time.Second {
 			row.Rate += 0.1
 		}
-		if state == raygo.Failed {
+		if state == model.Failed {
 			t := f.row(r, at)
 			addFailure(row, &t)
 		}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -135,7 +135,7 @@ func (s *server) tell(ctx context.Context, e *events, job string, had map[string
 		if err != nil {
 			return err
 		}
-		var refused *raygo.Failure
+		var refused *model.Failure
 		switch {
 		case now == had[about.event]:
 		case now.err == nil:

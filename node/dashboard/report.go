@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -88,12 +88,12 @@ func (r *recorder) record(ctx context.Context, job string) error {
 		return err
 	}
 	if len(jobs.Rows) == 0 && len(jobs.Peers.Missing) > 0 {
-		return raygo.Fail(raygo.CodeRefused,
+		return model.Fail(model.CodeRefused,
 			"job %s is not known to the reachable peers, but these peers do not answer and may have it: %s",
 			job, strings.Join(jobs.Peers.Missing, ", "))
 	}
 	if len(jobs.Rows) == 0 {
-		return raygo.Fail(raygo.CodeRefused, "there is no job %s; 'raygo list jobs' shows the known jobs", job)
+		return model.Fail(model.CodeRefused, "there is no job %s; 'raygo list jobs' shows the known jobs", job)
 	}
 	r.add("api/jobs", "the job", jobs, nil)
 	r.add("api/job/"+job, "Where the time went", jobs, nil)

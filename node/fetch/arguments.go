@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
@@ -52,7 +52,7 @@ func (f *Fetcher) Arguments(e *msg.Fetch) {
 
 // absent is an argument that could not be brought.
 type absent struct {
-	id  raygo.ObjectID
+	id  model.ObjectID
 	src *msg.Source // nil if the core thought that it was here
 	err error
 }
@@ -60,7 +60,7 @@ type absent struct {
 // argsFailed builds the event for arguments that could not be brought. The loop is held.
 func (f *Fetcher) argsFailed(e *msg.Fetch, gone []absent, err error) *msg.ArgsFailed {
 	failed := &msg.ArgsFailed{
-		Task: e.Task, Award: e.Award, Failure: Failure("fetch an argument of", raygo.ObjectID{}, err),
+		Task: e.Task, Award: e.Award, Failure: Failure("fetch an argument of", model.ObjectID{}, err),
 	}
 	for _, a := range gone {
 		denied := f.DeniedBy(a.id, a.src, a.err)
@@ -82,7 +82,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 	if !errors.Is(err, objects.ErrNotFound) {
 		return xs, nil, err
 	}
-	sources := make(map[raygo.ObjectID]*msg.Source, len(e.Objects))
+	sources := make(map[model.ObjectID]*msg.Source, len(e.Objects))
 	for _, id := range e.Objects {
 		sources[id] = nil
 	}
@@ -104,7 +104,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 		}
 	}
 	defer f.gathering.Release(size)
-	var pinned []raygo.ObjectID
+	var pinned []model.ObjectID
 	defer func() { f.Store.Unpin(pinned...) }()
 	for {
 		got, gone, err := f.bringAbsent(ctx, sources)
@@ -122,7 +122,7 @@ func (f *Fetcher) bringArgs(ctx context.Context, e *msg.Fetch) ([]objects.Extent
 }
 
 // sizeOf is what a task's arguments take of the store.
-func (f *Fetcher) sizeOf(sources map[raygo.ObjectID]*msg.Source) int64 {
+func (f *Fetcher) sizeOf(sources map[model.ObjectID]*msg.Source) int64 {
 	var size uint64
 	for id, src := range sources {
 		if src != nil {
@@ -136,8 +136,8 @@ func (f *Fetcher) sizeOf(sources map[raygo.ObjectID]*msg.Source) int64 {
 
 // bringAbsent brings and pins what is not here, many at the same time.
 func (f *Fetcher) bringAbsent(
-	ctx context.Context, sources map[raygo.ObjectID]*msg.Source,
-) (got []raygo.ObjectID, gone []absent, err error) {
+	ctx context.Context, sources map[model.ObjectID]*msg.Source,
+) (got []model.ObjectID, gone []absent, err error) {
 	var mu sync.Mutex // guards the results
 	bring := func(a absent) {
 		if a.src != nil {
@@ -186,10 +186,10 @@ type arguments struct {
 	// award is the number of the assignment that the arguments are for. An Unpin of another one is ignored.
 	award uint32
 	// extents says where each argument lies in the arena. It is nil until all are pinned.
-	extents map[raygo.ObjectID]objects.Extent
+	extents map[model.ObjectID]objects.Extent
 	// cancel stops the fetch. It is nil unless that is under way.
 	cancel context.CancelFunc
-	ids    []raygo.ObjectID
+	ids    []model.ObjectID
 	// seen says that lendCPUs has found the fetch under way before.
 	seen bool
 	// lent says that the core has been told that the arguments wait for room.
@@ -198,7 +198,7 @@ type arguments struct {
 
 // pinned records where the arguments lie. xs is in the order of ids.
 func (args *arguments) pinned(xs []objects.Extent) {
-	args.extents = make(map[raygo.ObjectID]objects.Extent, len(xs))
+	args.extents = make(map[model.ObjectID]objects.Extent, len(xs))
 	for i, id := range args.ids {
 		args.extents[id] = xs[i]
 	}
@@ -256,7 +256,7 @@ func (f *Fetcher) lendCPUs() {
 }
 
 // Extents says where a task's pinned arguments lie in the arena. The loop is held.
-func (f *Fetcher) Extents(task raygo.TaskID) map[raygo.ObjectID]objects.Extent {
+func (f *Fetcher) Extents(task model.TaskID) map[model.ObjectID]objects.Extent {
 	if args := f.fetches[task]; args != nil {
 		return args.extents
 	}
@@ -264,7 +264,7 @@ func (f *Fetcher) Extents(task raygo.TaskID) map[raygo.ObjectID]objects.Extent {
 }
 
 // EndJob stops bringing the arguments of a job's tasks. The loop is held.
-func (f *Fetcher) EndJob(id raygo.JobID) {
+func (f *Fetcher) EndJob(id model.JobID) {
 	for t, args := range f.fetches {
 		if t.Job() == id {
 			delete(f.fetches, t)

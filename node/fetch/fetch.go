@@ -18,7 +18,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
@@ -46,7 +46,7 @@ type Config struct {
 	Disk  *saved.Dir // nil for a peer that keeps detached jobs in memory only
 	Loop  Loop
 	// Bringing is told of each transfer from another peer: see history.Book.Bringing.
-	Bringing func(id raygo.ObjectID, from string, task raygo.TaskID, awaited bool) (end func(bytes uint64))
+	Bringing func(id model.ObjectID, from string, task model.TaskID, awaited bool) (end func(bytes uint64))
 	Logger   *slog.Logger
 }
 
@@ -74,15 +74,15 @@ type Fetcher struct {
 	loading      *semaphore.Weighted // held while a saved object is read back
 
 	// fetches has the arguments of each task that are pinned or on their way. The loop guards it.
-	fetches map[raygo.TaskID]*arguments
+	fetches map[model.TaskID]*arguments
 	// watching says that lendCPUs runs. The loop guards it.
 	watching bool
 	// copying counts the copies that CopyHere is bringing.
 	copying atomic.Int64
 	// kept has those that are here and not reported yet. The loop guards it.
-	kept []raygo.ObjectID
+	kept []model.ObjectID
 	// saving has the jobs whose files are being worked on. The loop guards it.
-	saving map[raygo.JobID]*saving
+	saving map[model.JobID]*saving
 }
 
 // New returns a Fetcher whose transfers end with ctx.
@@ -93,7 +93,7 @@ func New(ctx context.Context, cfg Config) *Fetcher {
 		writing: semaphore.NewWeighted(half / 2), writeMost: half / 2, loading: semaphore.NewWeighted(1),
 		writingSmall: semaphore.NewWeighted(maxWrites),
 		prefetching:  semaphore.NewWeighted(cfg.Store.Limit() / prefetchShare),
-		fetches:      map[raygo.TaskID]*arguments{}, saving: map[raygo.JobID]*saving{},
+		fetches:      map[model.TaskID]*arguments{}, saving: map[model.JobID]*saving{},
 	}
 }
 

@@ -8,17 +8,17 @@ import (
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Names has the CIDs of some objects.
-type Names map[raygo.ObjectID]cid.Cid
+type Names map[model.ObjectID]cid.Cid
 
 // CID looks an object up.
-func (n Names) CID(_ context.Context, id raygo.ObjectID) (cid.Cid, error) {
+func (n Names) CID(_ context.Context, id model.ObjectID) (cid.Cid, error) {
 	if name, ok := n[id]; ok {
 		return name, nil
 	}
@@ -94,7 +94,7 @@ func nameIn(src *msg.Source) cid.Cid {
 }
 
 // Named tells the core the CID of a value that is here, and announces a large one in the DHT.
-func (f *Fetcher) Named(id raygo.ObjectID, c cid.Cid) {
+func (f *Fetcher) Named(id model.ObjectID, c cid.Cid) {
 	info, here := f.Store.Info(id)
 	if !here || f.Mesh == nil || !f.Mesh.Joined() {
 		return

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
@@ -30,9 +30,9 @@ func (f *Fetcher) bring(ctx context.Context, src *msg.Source, p swarm.Priority) 
 
 // reportPresence tells the core whether each object is here now. The store adds and drops objects outside the loop, so
 // its reports come late and out of order. Reading the store under the loop makes the last report the true one.
-func (f *Fetcher) reportPresence(ids ...raygo.ObjectID) {
+func (f *Fetcher) reportPresence(ids ...model.ObjectID) {
 	f.Loop.Turn(func() {
-		var here []raygo.ObjectID // of the first one's job, which take one message
+		var here []model.ObjectID // of the first one's job, which take one message
 		for _, id := range ids {
 			switch _, ok := f.Store.Info(id); {
 			case !ok:
@@ -58,7 +58,7 @@ func NoRoom(err error) bool {
 
 // DeniedBy lists the peers, this one included, that turned out not to have an object. The loop is
 // held.
-func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *msg.Source, err error) (names []string) {
+func (f *Fetcher) DeniedBy(id model.ObjectID, src *msg.Source, err error) (names []string) {
 	var gone *swarm.GoneError
 	if src != nil && errors.As(err, &gone) {
 		names = slices.DeleteFunc(slices.Clone(gone.Denied), func(p string) bool {
@@ -72,7 +72,7 @@ func (f *Fetcher) DeniedBy(id raygo.ObjectID, src *msg.Source, err error) (names
 }
 
 // pin pins local objects. It deletes any that is damaged on disk, so that it is fetched or rebuilt.
-func (f *Fetcher) pin(ctx context.Context, ids []raygo.ObjectID) ([]objects.Extent, error) {
+func (f *Fetcher) pin(ctx context.Context, ids []model.ObjectID) ([]objects.Extent, error) {
 	for {
 		xs, err := f.Store.Pin(ctx, ids)
 		var bad *objects.RestoreError
@@ -84,8 +84,8 @@ func (f *Fetcher) pin(ctx context.Context, ids []raygo.ObjectID) ([]objects.Exte
 }
 
 // Pin pins a stored object, bringing it if it is not here. src may be nil.
-func (f *Fetcher) Pin(ctx context.Context, id raygo.ObjectID, src *msg.Source) (objects.Extent, error) {
-	ids := []raygo.ObjectID{id}
+func (f *Fetcher) Pin(ctx context.Context, id model.ObjectID, src *msg.Source) (objects.Extent, error) {
+	ids := []model.ObjectID{id}
 	xs, err := f.pin(ctx, ids)
 	if errors.Is(err, objects.ErrNotFound) && src != nil {
 		if err = f.bring(ctx, src, swarm.ForGet); err == nil {
@@ -154,7 +154,7 @@ const (
 )
 
 // reportKept has a copy reported together with others, since each message makes the owner schedule. The loop is held.
-func (f *Fetcher) reportKept(id raygo.ObjectID) {
+func (f *Fetcher) reportKept(id model.ObjectID) {
 	f.kept = append(f.kept, id)
 	if len(f.kept) > 1 {
 		return
@@ -163,7 +163,7 @@ func (f *Fetcher) reportKept(id raygo.ObjectID) {
 		if f.copying.Load() > manyCopies {
 			time.Sleep(keptLinger)
 		}
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		f.Loop.Turn(func() {
 			ids = f.kept
 			f.kept = nil
@@ -182,34 +182,34 @@ const (
 )
 
 // Evicted tells the core of copies that the store dropped.
-func (f *Fetcher) Evicted(ids []raygo.ObjectID) {
+func (f *Fetcher) Evicted(ids []model.ObjectID) {
 	for _, id := range ids {
 		f.Mesh.Withdraw(id)
 	}
 	f.reportPresence(ids...)
 }
 
-func storeCode(err error) raygo.Code {
+func storeCode(err error) model.Code {
 	switch {
 	case errors.Is(err, objects.ErrOutOfDisk):
-		return raygo.CodeOutOfDisk
+		return model.CodeOutOfDisk
 	case errors.Is(err, objects.ErrStoreFull), errors.Is(err, objects.ErrTooLarge):
-		return raygo.CodeStoreFull
+		return model.CodeStoreFull
 	case errors.Is(err, objects.ErrNotFound):
-		return raygo.CodeObjectFreed
+		return model.CodeObjectFreed
 	default:
-		return raygo.CodeObjectLost
+		return model.CodeObjectLost
 	}
 }
 
 // Failure turns an error of the store into what a program is told. what is the verb that failed, such as "bring".
-func Failure(what string, id raygo.ObjectID, err error) *raygo.Failure {
-	reason := raygo.ReasonNone
+func Failure(what string, id model.ObjectID, err error) *model.Failure {
+	reason := model.ReasonNone
 	if errors.Is(err, errNoPath) {
-		reason = raygo.ReasonNoPath
+		reason = model.ReasonNoPath
 	}
 	if id.IsZero() {
-		return raygo.Fail(storeCode(err), "%s this task: %v", what, err).For(reason)
+		return model.Fail(storeCode(err), "%s this task: %v", what, err).For(reason)
 	}
-	return raygo.Fail(storeCode(err), "%s object %s: %v", what, id, err).For(reason)
+	return model.Fail(storeCode(err), "%s object %s: %v", what, id, err).For(reason)
 }

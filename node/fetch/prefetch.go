@@ -1,7 +1,7 @@
 package fetch
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -11,8 +11,8 @@ const prefetchShare = 8
 // Prefetch brings the arguments of a task that waits for a slot, as copies that the store may drop. It does
 // nothing if room is short. The loop is held.
 func (f *Fetcher) Prefetch(e *msg.Prefetch) {
-	var awaited []raygo.ObjectID
-	sources := map[raygo.ObjectID]*msg.Source{}
+	var awaited []model.ObjectID
+	sources := map[model.ObjectID]*msg.Source{}
 	for i := range e.Sources {
 		if _, here := f.Store.Info(e.Sources[i].Object); !here {
 			sources[e.Sources[i].Object] = &e.Sources[i]

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects/swarm"
 )
 
@@ -35,7 +35,7 @@ type queues struct {
 // queueKey keeps apart what must not wait for each other.
 type queueKey struct {
 	holder   string
-	job      raygo.JobID
+	job      model.JobID
 	priority swarm.Priority
 	small    bool
 }

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
@@ -31,7 +31,7 @@ type saving struct {
 
 	// running has the batches under way, each with the function that ends it. busy has their objects.
 	running map[*msg.Save]func()
-	busy    map[raygo.ObjectID]bool
+	busy    map[model.ObjectID]bool
 }
 
 // Save does what the owner of a detached job asks of this peer's disk. The loop is held.
@@ -39,7 +39,7 @@ func (f *Fetcher) Save(e *msg.Save) {
 	s := f.saving[e.Job]
 	switch {
 	case s == nil:
-		s = &saving{running: map[*msg.Save]func(){}, busy: map[raygo.ObjectID]bool{}}
+		s = &saving{running: map[*msg.Save]func(){}, busy: map[model.ObjectID]bool{}}
 		f.saving[e.Job] = s
 	case e.Clear:
 		s.queue = nil
@@ -55,10 +55,10 @@ func (f *Fetcher) Save(e *msg.Save) {
 }
 
 // Unsave removes all files of a job. The loop is held.
-func (f *Fetcher) Unsave(job raygo.JobID) { f.Save(&msg.Save{Job: job, Clear: true}) }
+func (f *Fetcher) Unsave(job model.JobID) { f.Save(&msg.Save{Job: job, Clear: true}) }
 
 // startBatches begins all the work that need not wait. The loop is held.
-func (f *Fetcher) startBatches(job raygo.JobID, s *saving) {
+func (f *Fetcher) startBatches(job model.JobID, s *saving) {
 	for len(s.queue) > 0 && len(s.running) < maxBatches && s.mayStart(s.queue[0]) {
 		batch := s.next()
 		ctx, cancel := context.WithCancel(f.ctx)
@@ -85,7 +85,7 @@ func isQuick(e *msg.Save) bool {
 	return !isAboutAll(e) && !slices.ContainsFunc(e.Objects, isLarge)
 }
 
-func objectsOf(e *msg.Save) []raygo.ObjectID {
+func objectsOf(e *msg.Save) []model.ObjectID {
 	ids := slices.Clone(e.Delete)
 	for i := range e.Objects {
 		ids = append(ids, e.Objects[i].Object)
@@ -100,7 +100,7 @@ func (s *saving) mayStart(e *msg.Save) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(objectsOf(e), func(id raygo.ObjectID) bool { return s.busy[id] })
+	return !slices.ContainsFunc(objectsOf(e), func(id model.ObjectID) bool { return s.busy[id] })
 }
 
 // next takes the first request as a batch. Quick ones are joined, to share a sync and an answer.
@@ -244,14 +244,14 @@ func (f *Fetcher) load(ctx context.Context, src *msg.Source) error {
 		if !errors.Is(err, swarm.ErrPresent) {
 			return err
 		}
-		if _, err := f.pin(ctx, []raygo.ObjectID{id}); !errors.Is(err, objects.ErrNotFound) {
+		if _, err := f.pin(ctx, []model.ObjectID{id}); !errors.Is(err, objects.ErrNotFound) {
 			return err
 		}
 	}
 }
 
 // copyIn reads an object's file into the store, block by block.
-func (f *Fetcher) copyIn(ctx context.Context, id raygo.ObjectID, m objects.Manifest) (err error) {
+func (f *Fetcher) copyIn(ctx context.Context, id model.ObjectID, m objects.Manifest) (err error) {
 	sink := swarm.StoreSink(f.Store, id)
 	if err := sink.Open(ctx, m.Size); err != nil {
 		return err

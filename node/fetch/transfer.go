@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -25,7 +25,7 @@ const makerPatience = 600 * time.Millisecond
 type taskKey struct{}
 
 // forTask marks the transfers under a context as those of a task's arguments, for the peer's history.
-func forTask(ctx context.Context, task raygo.TaskID) context.Context {
+func forTask(ctx context.Context, task model.TaskID) context.Context {
 	return context.WithValue(ctx, taskKey{}, task)
 }
 
@@ -38,7 +38,7 @@ func (f *Fetcher) transfer(ctx context.Context, src *msg.Source, p swarm.Priorit
 	}
 	defer leave()
 	var received uint64
-	task, _ := ctx.Value(taskKey{}).(raygo.TaskID)
+	task, _ := ctx.Value(taskKey{}).(model.TaskID)
 	end := f.Bringing(src.Object, want.Maker, task, p != swarm.ForCopy)
 	defer func() { end(received) }()
 	if f.mayBelieve(src, want.Maker) {

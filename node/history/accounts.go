@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -22,7 +22,7 @@ func (b *Book) signalJobsChanged() {
 }
 
 // FillAccount sets what a job of this peer has used, and where its time went, from the accounts that are here.
-func (b *Book) FillAccount(id raygo.JobID, row *ipc.JobRow) {
+func (b *Book) FillAccount(id model.JobID, row *ipc.JobRow) {
 	row.Breakdown = b.Accounts.Breakdown(id, b.runsOf(id, row.PeerID))
 	if row.Breakdown != nil && !row.Started.IsZero() {
 		accounting.NoteGap(row.Breakdown, cmp.Or(row.Ended, time.Now()).Sub(row.Started))
@@ -31,14 +31,14 @@ func (b *Book) FillAccount(id raygo.JobID, row *ipc.JobRow) {
 }
 
 // OwnAccount returns this peer's account of a job, for its owner.
-func (b *Book) OwnAccount(id raygo.JobID) *accounting.Account {
+func (b *Book) OwnAccount(id model.JobID) *accounting.Account {
 	a := b.Accounts.Own(id, time.Now())
 	a.SetRuns(slices.DeleteFunc(b.runsOf(id, ""), func(r accounting.Runs) bool { return r.Peer != "" }))
 	return a
 }
 
 // runsOf returns the run times of a job's tasks. self is the name that it gives to this peer.
-func (b *Book) runsOf(id raygo.JobID, self string) (runs []accounting.Runs) {
+func (b *Book) runsOf(id model.JobID, self string) (runs []accounting.Runs) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, t := range b.tallies.old {
@@ -53,7 +53,7 @@ func (b *Book) runsOf(id raygo.JobID, self string) (runs []accounting.Runs) {
 }
 
 // CloseAccount corrects the last row of a job that has ended at this peer, once the others have given their accounts.
-func (b *Book) CloseAccount(id raygo.JobID, self string) {
+func (b *Book) CloseAccount(id model.JobID, self string) {
 	defer b.Accounts.DropOthers(id)
 	final := b.Job(id)
 	if final == nil || final.State == ipc.JobUnknown || final.PeerID != self {
@@ -76,7 +76,7 @@ func isSameAccount(a, b *ipc.JobRow) bool {
 }
 
 // rearchive replaces the last row of an ended job on disk. The book is locked.
-func (b *Book) rearchive(id raygo.JobID, r *ipc.JobRow) {
+func (b *Book) rearchive(id model.JobID, r *ipc.JobRow) {
 	if b.wake != nil {
 		b.jobNews = append(b.jobNews, jobNews{id: id, row: *r, counts: b.countsOf(id), settles: true})
 		b.wakeArchiver()

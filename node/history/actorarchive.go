@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io/fs"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -32,7 +32,7 @@ func (p *Archiver) writeRows(rows *archive.Rows) {
 		own.Groups = append(own.Groups, rows.Groups[i])
 	}
 	for job, own := range byJob {
-		if id, err := raygo.ParseJobID(job); err == nil && p.jobs[id] != nil {
+		if id, err := model.ParseJobID(job); err == nil && p.jobs[id] != nil {
 			p.catchUpAfter(p.archive.AddRows(id, own))
 		}
 	}
@@ -40,7 +40,7 @@ func (p *Archiver) writeRows(rows *archive.Rows) {
 
 // recallActors gives the book the dead actors of a detached job that this peer has owned before. While the
 // job runs here, no question about it reads the archive.
-func (p *Archiver) recallActors(id raygo.JobID) {
+func (p *Archiver) recallActors(id model.JobID) {
 	err := p.archive.ReadRows(id, func(r *ipc.ActorRow) {
 		if r.State == msg.ActorDead {
 			p.book.mu.Lock()
@@ -55,7 +55,7 @@ func (p *Archiver) recallActors(id raygo.JobID) {
 
 // fillRows reads a job's actors and placement groups into a book that is not shared yet. If the job may go
 // on at another peer, those that had not ended are left out: its next owner reports them.
-func (p *Archiver) fillRows(b *Book, id raygo.JobID) error {
+func (p *Archiver) fillRows(b *Book, id model.JobID) error {
 	actors, groups := map[string]*ipc.ActorRow{}, map[string]*ipc.GroupRow{}
 	err := p.archive.ReadRows(id, func(r *ipc.ActorRow) {
 		actors[r.ActorID] = r

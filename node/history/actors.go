@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -73,15 +73,15 @@ func (b *Book) EndedGroups() []ipc.GroupRow {
 }
 
 // Group is the placement group of the class's tasks; zero for none.
-func (cl *Class) Group() raygo.TaskID {
+func (cl *Class) Group() model.TaskID {
 	if m := cl.Def.Options.Group; m != nil {
 		return m.ID
 	}
-	return raygo.TaskID{}
+	return model.TaskID{}
 }
 
 // TypeOf is the type that lists give a task. actor is the one that it creates or calls, or zero.
-func TypeOf(task, actor raygo.TaskID) string {
+func TypeOf(task, actor model.TaskID) string {
 	switch {
 	case actor.IsZero():
 		return ipc.NormalTask

@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/sched/msg"
@@ -29,7 +29,7 @@ const (
 )
 
 // jobSize is how many bytes of a task's ID are its job's.
-const jobSize = len(raygo.JobID{})
+const jobSize = len(model.JobID{})
 
 // Archiver copies a book to disk. The goroutine of Run owns its fields; Load may be called at any
 // time.
@@ -50,7 +50,7 @@ type Archiver struct {
 	// living has the rows of living actors and groups that have changed, and are not written yet.
 	living archive.Rows
 	// jobs has the jobs whose start is in the archive, and whose end is not.
-	jobs    map[raygo.JobID]*openJob
+	jobs    map[model.JobID]*openJob
 	records []Attempt         // scratch space for attempts copied from the book
 	ended   []archive.Attempt // and for their archived form
 	// ran is the snapshot of unfinished tasks that was written last.
@@ -69,7 +69,7 @@ type openJob struct {
 type classKey struct {
 	class    *Class
 	function string
-	actor    raygo.TaskID
+	actor    model.TaskID
 }
 
 // maxClasses bounds openJob.classes. It is a cache, and starts again when it is full.
@@ -99,7 +99,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 	}
 	p := &Archiver{
 		book: cfg.Book, log: cfg.Logger, running: cfg.Running, changed: cfg.Changed, self: cfg.Self, archive: files,
-		disk: cfg.Disk, jobs: map[raygo.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
+		disk: cfg.Disk, jobs: map[model.JobID]*openJob{}, missed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_history_missed_total", Help: "Finished task attempts missing from the on-disk history " +
 				"because writing fell behind.",
 		}),
@@ -109,7 +109,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 		return nil, err
 	}
 	for _, row := range files.Jobs() {
-		id, err := raygo.ParseJobID(row.JobID)
+		id, err := model.ParseJobID(row.JobID)
 		if err != nil {
 			continue
 		}
@@ -131,7 +131,7 @@ func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
 }
 
 // Load reads an archived job, which belongs to identity, into a new book.
-func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
+func (p *Archiver) Load(id model.JobID, identity string) (b *Book, err error) {
 	b = NewBook(p.book.attempts.limit)
 	b.Belongs(id, identity) // first, so that what does not fit is counted for the job
 	b.Left(id)
@@ -155,7 +155,7 @@ func (p *Archiver) Load(id raygo.JobID, identity string) (b *Book, err error) {
 
 // fill reads a job's archived attempts into a book, and calls f with each. It returns how many the archive lacks.
 // isMarked says that the attempts are known to have Retried and Rerun.
-func (p *Archiver) fill(b *Book, id raygo.JobID, isMarked bool, f func(*archive.Attempt)) (missing int, err error) {
+func (p *Archiver) fill(b *Book, id model.JobID, isMarked bool, f func(*archive.Attempt)) (missing int, err error) {
 	var repeats repeatedTasks
 	if !isMarked {
 		if repeats, err = p.repeatedTasks(id); err != nil {
@@ -170,7 +170,7 @@ func (p *Archiver) fill(b *Book, id raygo.JobID, isMarked bool, f func(*archive.
 			cl = &Class{Job: id, Def: ipc.Class{Function: a.Class.Function}, Demand: a.Class.Resources}
 			cl.original = a.Class.Original
 			if !a.Class.Group.IsZero() {
-				cl.Def.Options.Group = &raygo.Membership{ID: a.Class.Group}
+				cl.Def.Options.Group = &model.Membership{ID: a.Class.Group}
 			}
 			classes[a.Class] = cl
 		}
@@ -269,7 +269,7 @@ func (p *Archiver) write() {
 // writeEnded writes the attempts that were copied, those of each job together.
 func (p *Archiver) writeEnded() {
 	p.ended = p.ended[:0]
-	var last raygo.JobID
+	var last model.JobID
 	var k *openJob
 	mixed := false
 	for i := range p.records {
@@ -340,14 +340,14 @@ func (k *openJob) attempt(r *Attempt) archive.Attempt {
 }
 
 // endedOf converts an archived attempt back to the core's report.
-func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
+func endedOf(a *archive.Attempt, job model.JobID) *msg.Ended {
 	e := &msg.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
 		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
 		Ended: FromNanos(a.Ended), Actor: a.Class.Actor, Retried: a.Retried, Rerun: a.Rerun,
 	}
 	if f := a.Failure; f != nil {
-		e.Failure = msg.Value{Kind: msg.Failed, Code: f.Code, Failure: &raygo.Failure{
+		e.Failure = msg.Value{Kind: msg.Failed, Code: f.Code, Failure: &model.Failure{
 			Code: f.Code, Message: f.Message, Stack: f.Stack, TaskID: f.Cause, Function: f.CauseFunction,
 		}}
 	}
@@ -356,7 +356,7 @@ func endedOf(a *archive.Attempt, job raygo.JobID) *msg.Ended {
 
 // jobNews is the start or end of a job of this peer.
 type jobNews struct {
-	id       raygo.JobID
+	id       model.JobID
 	row      ipc.JobRow
 	attempts int // the job's ended attempts, once it is over
 	counts   []archive.Count
@@ -364,7 +364,7 @@ type jobNews struct {
 }
 
 // JobChanged notes for the archive that a job of this peer began, or has ended.
-func (b *Book) JobChanged(id raygo.JobID, row ipc.JobRow) {
+func (b *Book) JobChanged(id model.JobID, row ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.wake == nil {

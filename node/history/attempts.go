@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Attempt is one execution of a task. It is compact, because a book keeps hundreds of thousands.
 type Attempt struct {
-	Task, Parent raygo.TaskID
-	Actor        raygo.TaskID // the actor that it creates or calls; zero for an ordinary task
+	Task, Parent model.TaskID
+	Actor        model.TaskID // the actor that it creates or calls; zero for an ordinary task
 	Class        *Class
 	Failure      *msg.Value
 	Function     string
@@ -26,7 +26,7 @@ type Attempt struct {
 	Peer         *string // nil for this one
 	// Keeper is the peer that reports the attempt instead of this one, while it is linked. It is nil for none.
 	Keeper *string
-	State  raygo.TaskState
+	State  model.TaskState
 	// These are as in an ipc.TaskRow.
 	Retried, Rerun bool
 	// HasObjects says that some of its arguments were objects. The archive does not keep it.
@@ -138,7 +138,7 @@ func (h *attempts) before(at int, part []Attempt) []Attempt {
 }
 
 // each calls f with the attempts of a task, or with all if that is zero, oldest first.
-func (h *attempts) each(task raygo.TaskID, f func(*Attempt)) {
+func (h *attempts) each(task model.TaskID, f func(*Attempt)) {
 	all := task.IsZero()
 	for i := h.dropped(); i < h.ever; i++ {
 		if !all && i%blockSize == 0 {
@@ -177,7 +177,7 @@ func (r *Attempt) Row(self string) ipc.TaskRow {
 	if !r.Parent.IsZero() {
 		row.ParentTaskID = r.Parent.String()
 	}
-	if f := FailureOf(r.Failure); f != nil && r.State == raygo.Failed {
+	if f := FailureOf(r.Failure); f != nil && r.State == model.Failed {
 		row.ErrorMessage, row.Exception = f.Message, exceptionOf(f)
 		row.CauseTaskID, row.CauseFuncName = causeOf(f, row.TaskID)
 	}
@@ -212,7 +212,7 @@ func (r *Attempt) Took(now int64) int64 {
 }
 
 // causeOf is the task that a failure was passed on from; "" if it is the task's own.
-func causeOf(f *raygo.Failure, task string) (id, function string) {
+func causeOf(f *model.Failure, task string) (id, function string) {
 	if f.TaskID == "" || f.TaskID == task {
 		return "", ""
 	}
@@ -220,14 +220,14 @@ func causeOf(f *raygo.Failure, task string) (id, function string) {
 }
 
 // FailureOf decodes the failure in a value. It returns nil if there is none, or v is nil.
-func FailureOf(v *msg.Value) *raygo.Failure {
+func FailureOf(v *msg.Value) *model.Failure {
 	if v == nil {
 		return nil
 	}
 	if v.Failure != nil {
 		return v.Failure
 	}
-	var f raygo.Failure
+	var f model.Failure
 	if v.Bytes == nil || ipc.Unmarshal(v.Bytes, &f) != nil {
 		return nil
 	}
@@ -237,10 +237,10 @@ func FailureOf(v *msg.Value) *raygo.Failure {
 // ErrorType names the code that the attempt failed with, "" if it did not fail.
 func (r *Attempt) ErrorType() string {
 	switch {
-	case r.State != raygo.Failed:
+	case r.State != model.Failed:
 		return ""
 	case r.Failure == nil:
-		return raygo.CodeNone.String()
+		return model.CodeNone.String()
 	}
 	return r.Failure.Code.String()
 }

@@ -1,12 +1,12 @@
 package history
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // noteAwaits replaces what a running task waits for. The lock is held.
-func (b *Book) noteAwaits(task raygo.TaskID, others []raygo.TaskID) {
+func (b *Book) noteAwaits(task model.TaskID, others []model.TaskID) {
 	delete(b.awaits, task)
 	if len(b.awaits) >= maxProgress {
 		return
@@ -17,7 +17,7 @@ func (b *Book) noteAwaits(task raygo.TaskID, others []raygo.TaskID) {
 }
 
 // Awaits are the tasks that a running one has said it waits for. The caller must not change them.
-func (b *Book) Awaits(task raygo.TaskID) []string {
+func (b *Book) Awaits(task model.TaskID) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.awaits[task]

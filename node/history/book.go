@@ -17,7 +17,7 @@ import (
 	"fmt"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -48,7 +48,7 @@ type Book struct {
 	mu        sync.Mutex // guards all below
 	attempts  attempts
 	tallies   tallies
-	failedBy  [256]uint64 // attempts, by raygo.Code
+	failedBy  [256]uint64 // attempts, by model.Code
 	spans     records[Span]
 	waits     records[Wait]
 	transfers records[Transfer]
@@ -56,9 +56,9 @@ type Book struct {
 	jobs      ring[ipc.JobRow]
 	elsewhere ring[ipc.JobRow] // jobs that this peer followed, as their owners said they ended
 	// progress has the latest progress report of each unfinished task.
-	progress map[raygo.TaskID]ipc.Note
+	progress map[model.TaskID]ipc.Note
 	// awaits has, for each running task, the IDs of the tasks that it has said it waits for.
-	awaits map[raygo.TaskID][]string
+	awaits map[model.TaskID][]string
 	peers  map[string]*string // interned peer names
 	// runs has the latest known incarnation of each peer, by which a restart is noticed.
 	runs map[string]uint64
@@ -68,8 +68,8 @@ type Book struct {
 	outlines map[outlineKey]*Class
 	// kept is the size in bytes of the arguments in the ring of replays.
 	kept  int
-	whose map[raygo.JobID]*belonging // identities of running and recently ended jobs
-	over  ring[raygo.JobID]          // the recently ended jobs
+	whose map[model.JobID]*belonging // identities of running and recently ended jobs
+	over  ring[model.JobID]          // the recently ended jobs
 
 	// workers has the last rows of dead workers.
 	workers records[ipc.WorkerRow]
@@ -104,20 +104,20 @@ type Span struct {
 func NewBook(attempts int) *Book {
 	b := &Book{
 		Accounts: accounting.NewLedger(), jobsChanged: make(chan struct{}, 1),
-		awaits:   map[raygo.TaskID][]string{},
-		progress: map[raygo.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
+		awaits:   map[model.TaskID][]string{},
+		progress: map[model.TaskID]ipc.Note{}, peers: map[string]*string{}, runs: map[string]uint64{},
 		jobs: ring[ipc.JobRow]{limit: maxEndedJobs}, elsewhere: ring[ipc.JobRow]{limit: maxEndedJobs},
-		whose: map[raygo.JobID]*belonging{}, over: ring[raygo.JobID]{limit: maxWhose},
+		whose: map[model.JobID]*belonging{}, over: ring[model.JobID]{limit: maxWhose},
 		attempts:      newAttempts(attempts),
 		olderAttempts: reserve[Attempt]{kind: kindAttempts, limit: min(attempts/reserveShare, maxOlderAttempts)},
 	}
-	ofActor := func(r *ipc.ActorRow) raygo.JobID { return jobNamed(r.JobID) }
-	ofWorker := func(r *ipc.WorkerRow) raygo.JobID { return jobNamed(r.JobID) }
-	ofGroup := func(r *ipc.GroupRow) raygo.JobID { return jobNamed(r.JobID) }
-	b.spans = newRecords(b, kindSpans, maxSpans, func(s *Span) raygo.JobID { return s.Note.Task.Job() })
-	b.waits = newRecords(b, kindWaits, maxWaits, func(w *Wait) raygo.JobID { return w.Task.Job() })
-	b.transfers = newRecords(b, kindTransfers, maxTransfers, func(t *Transfer) raygo.JobID { return t.Object.Job() })
-	b.replays = newRecords(b, kindReplays, maxReplays, func(r *replay) raygo.JobID { return r.ended.Task.Job() })
+	ofActor := func(r *ipc.ActorRow) model.JobID { return jobNamed(r.JobID) }
+	ofWorker := func(r *ipc.WorkerRow) model.JobID { return jobNamed(r.JobID) }
+	ofGroup := func(r *ipc.GroupRow) model.JobID { return jobNamed(r.JobID) }
+	b.spans = newRecords(b, kindSpans, maxSpans, func(s *Span) model.JobID { return s.Note.Task.Job() })
+	b.waits = newRecords(b, kindWaits, maxWaits, func(w *Wait) model.JobID { return w.Task.Job() })
+	b.transfers = newRecords(b, kindTransfers, maxTransfers, func(t *Transfer) model.JobID { return t.Object.Job() })
+	b.replays = newRecords(b, kindReplays, maxReplays, func(r *replay) model.JobID { return r.ended.Task.Job() })
 	b.workers = newRecords(b, kindWorkers, MaxDeadWorkers, ofWorker)
 	b.actors = newRecords(b, kindActors, maxDeadActors, ofActor)
 	b.recalled = newRecords(b, kindRecalled, maxDeadActors, ofActor)
@@ -168,7 +168,7 @@ func (b *Book) enter(e *msg.Ended, cl *Class) {
 		r.Keeper = b.peerName(e.Keeper)
 	}
 	b.tallyOf(e, cl).ended(e)
-	if e.State == raygo.Failed && (e.Peer == "" || e.Failure.Code == raygo.CodePeerDied) {
+	if e.State == model.Failed && (e.Peer == "" || e.Failure.Code == model.CodePeerDied) {
 		b.failedBy[e.Failure.Code]++
 	}
 }
@@ -225,7 +225,7 @@ func (b *Book) keepForReplay(e *msg.Ended, cl *Class) {
 }
 
 // Replay returns a task's last attempt with its arguments, or an error if they are no longer kept.
-func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
+func (b *Book) Replay(id model.TaskID) (e *msg.Ended, cl *Class, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.replays.each(func(r *replay) {
@@ -245,7 +245,7 @@ func (b *Book) Replay(id raygo.TaskID) (e *msg.Ended, cl *Class, err error) {
 	case !isKnown:
 		why = "this peer remembers no ended attempt of it; once it has ended, ask its owner or the peer that ran it"
 	}
-	return nil, nil, raygo.Fail(raygo.CodeRefused, "the arguments of task %s are not kept here: %s", id, why)
+	return nil, nil, model.Fail(model.CodeRefused, "the arguments of task %s are not kept here: %s", id, why)
 }
 
 func replaySize(e *msg.Ended) int {
@@ -276,7 +276,7 @@ func (b *Book) Note(pid int, n *ipc.Note) {
 // Class is a function with its options, as a job's processes defined it.
 type Class struct {
 	ID  msg.ClassID
-	Job raygo.JobID
+	Job model.JobID
 	Def ipc.Class
 	// Demand is the amount of each resource that one task asks for.
 	Demand  map[string]float64

@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-func endedTask(job raygo.JobID, i int) *msg.Ended {
+func endedTask(job model.JobID, i int) *msg.Ended {
 	now := time.Now()
 	return &msg.Ended{
-		Task: raygo.NewTaskID(job, 1, uint32(i)), Function: "f", State: raygo.Finished, PID: 7, Created: now,
+		Task: model.NewTaskID(job, 1, uint32(i)), Function: "f", State: model.Finished, PID: 7, Created: now,
 		Started: now, Ended: now, Final: true,
 		Args: []byte{0, 1, 2},
 	}
@@ -21,8 +21,8 @@ func endedTask(job raygo.JobID, i int) *msg.Ended {
 
 func TestTheBookKeepsTheLastAttempts(t *testing.T) {
 	const limit = 10_000
-	b, job, cl := NewBook(limit), raygo.NewJobID(), &Class{}
-	quiet := &Class{Def: ipc.Class{Options: raygo.Options{NoEvents: true}}}
+	b, job, cl := NewBook(limit), model.NewJobID(), &Class{}
+	quiet := &Class{Def: ipc.Class{Options: model.Options{NoEvents: true}}}
 	before := 0
 	for i := range limit + 500 {
 		if i == limit {
@@ -40,7 +40,7 @@ func TestTheBookKeepsTheLastAttempts(t *testing.T) {
 
 // Replay keeps the arguments of few attempts, and of none that were large.
 func TestArgumentsForReplayAreBounded(t *testing.T) {
-	b, job, cl := NewBook(10_000), raygo.NewJobID(), &Class{}
+	b, job, cl := NewBook(10_000), model.NewJobID(), &Class{}
 	for i := range 3 * maxReplays {
 		e := endedTask(job, i)
 		e.Args = make([]byte, maxReplaySize)
@@ -63,7 +63,7 @@ func TestArgumentsForReplayAreBounded(t *testing.T) {
 }
 
 func BenchmarkEnded(b *testing.B) {
-	bk, job, cl := NewBook(200_000), raygo.NewJobID(), &Class{}
+	bk, job, cl := NewBook(200_000), model.NewJobID(), &Class{}
 	e := endedTask(job, 1)
 	b.ReportAllocs()
 	for b.Loop() {
@@ -72,7 +72,7 @@ func BenchmarkEnded(b *testing.B) {
 }
 
 func TestAReplayAtAnotherPeerSaysWhereToAsk(t *testing.T) {
-	_, _, err := NewBook(1).Replay(raygo.NewTaskID(raygo.NewJobID(), 1, 0))
+	_, _, err := NewBook(1).Replay(model.NewTaskID(model.NewJobID(), 1, 0))
 	if err == nil || !strings.Contains(err.Error(), "the peer that ran it") {
 		t.Error(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // maxCohorts bounds a digest. A block with more kinds of attempts is read one by one.
@@ -45,8 +45,8 @@ type cohortKey struct {
 	keeper     *string
 	attempt    uint32
 	depth, pid int32
-	state      raygo.TaskState
-	code       raygo.Code
+	state      model.TaskState
+	code       model.Code
 	retried    bool
 	rerun      bool
 }
@@ -57,9 +57,9 @@ type Interval struct{ First, Last int64 }
 func (i *Interval) add(t int64) { i.First, i.Last = min(i.First, t), max(i.Last, t) }
 
 // IDRange is the least and the greatest of some IDs.
-type IDRange struct{ low, high raygo.TaskID }
+type IDRange struct{ low, high model.TaskID }
 
-func (r *IDRange) add(id *raygo.TaskID) {
+func (r *IDRange) add(id *model.TaskID) {
 	if order := bytes.Compare(id[:], r.high[:]); order > 0 {
 		r.high = *id
 	} else if order < 0 && bytes.Compare(id[:], r.low[:]) < 0 {
@@ -68,7 +68,7 @@ func (r *IDRange) add(id *raygo.TaskID) {
 }
 
 // Covers reports whether an ID lies in the range.
-func (r *IDRange) Covers(id raygo.TaskID) bool {
+func (r *IDRange) Covers(id model.TaskID) bool {
 	return bytes.Compare(r.low[:], id[:]) <= 0 && bytes.Compare(id[:], r.high[:]) <= 0
 }
 

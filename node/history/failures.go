@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -24,8 +24,8 @@ var circumstances = regexp.MustCompile(`^after \d+ attempts?: |on host \S+: `)
 var exceptionName = regexp.MustCompile(`^(?:\w+\.)*([A-Z]\w*)(?::|$)`)
 
 // exceptionOf is the Exception of a row.
-func exceptionOf(f *raygo.Failure) string {
-	if match := exceptionName.FindStringSubmatch(f.Message); match != nil && f.Code == raygo.CodeApp {
+func exceptionOf(f *model.Failure) string {
+	if match := exceptionName.FindStringSubmatch(f.Message); match != nil && f.Code == model.CodeApp {
 		return match[1]
 	}
 	return ""

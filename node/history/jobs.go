@@ -1,7 +1,7 @@
 package history
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,7 +18,7 @@ type belonging struct {
 }
 
 // Belongs notes the identity of a job that starts here.
-func (b *Book) Belongs(id raygo.JobID, identity string) {
+func (b *Book) Belongs(id model.JobID, identity string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.whose[id] == nil { // A job that comes back keeps its records.
@@ -29,7 +29,7 @@ func (b *Book) Belongs(id raygo.JobID, identity string) {
 }
 
 // Left notes that a job has ended here. Its identity is kept for later questions.
-func (b *Book) Left(id raygo.JobID) {
+func (b *Book) Left(id model.JobID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if w := b.whose[id]; w != nil {
@@ -43,7 +43,7 @@ func (b *Book) Left(id raygo.JobID) {
 }
 
 // Runs reports whether a job is at this peer now.
-func (b *Book) Runs(id raygo.JobID) bool {
+func (b *Book) Runs(id model.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	w := b.whose[id]
@@ -51,7 +51,7 @@ func (b *Book) Runs(id raygo.JobID) bool {
 }
 
 // IdentityOf returns the identity that a job belongs to, or "" if it is unknown.
-func (b *Book) IdentityOf(id raygo.JobID) string {
+func (b *Book) IdentityOf(id model.JobID) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if w := b.whose[id]; w != nil {
@@ -61,7 +61,7 @@ func (b *Book) IdentityOf(id raygo.JobID) string {
 }
 
 // MayUse returns an error unless the caller may read, cancel or attach to the job.
-func (b *Book) MayUse(w access.Caller, id raygo.JobID) error {
+func (b *Book) MayUse(w access.Caller, id model.JobID) error {
 	identity := b.IdentityOf(id)
 	if w.MayUse(identity) {
 		return nil
@@ -70,7 +70,7 @@ func (b *Book) MayUse(w access.Caller, id raygo.JobID) error {
 }
 
 // NotYours is the error for a job that belongs to another identity. It says how to get access.
-func NotYours(id raygo.JobID, identity string) error {
+func NotYours(id model.JobID, identity string) error {
 	how := "give the command the key and a peer's address: --cluster-key FILE --address HOST:PORT"
 	if identity == "" {
 		identity = "a user that this peer no longer knows"
@@ -78,7 +78,7 @@ func NotYours(id raygo.JobID, identity string) error {
 		how = "let this machine join by a token from 'raygo cluster token --user " + access.UserOf(identity) +
 			"', or " + how
 	}
-	return raygo.Fail(raygo.CodeNotYours,
+	return model.Fail(model.CodeNotYours,
 		"job %s belongs to %s: only they and holders of the cluster's key may see its values and output, "+
 			"cancel it and attach to it. To get access, %s", id, identity, how)
 }
@@ -108,7 +108,7 @@ func (b *Book) JobsElsewhere() (rows []ipc.JobRow) {
 
 // Returned forgets what was recorded of a detached job when it left this peer, since it is here again.
 // It reports whether there was such a record. The history on disk then still needs the job's end.
-func (b *Book) Returned(id raygo.JobID) bool {
+func (b *Book) Returned(id model.JobID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
@@ -118,7 +118,7 @@ func (b *Book) Returned(id raygo.JobID) bool {
 }
 
 // SetProgram adds the CID of its program to a job that has ended.
-func (b *Book) SetProgram(id raygo.JobID, cid string) {
+func (b *Book) SetProgram(id model.JobID, cid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()
@@ -130,7 +130,7 @@ func (b *Book) SetProgram(id raygo.JobID, cid string) {
 }
 
 // Job is the last state of a job that has ended here, nil if there is none.
-func (b *Book) Job(id raygo.JobID) (row *ipc.JobRow) {
+func (b *Book) Job(id model.JobID) (row *ipc.JobRow) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := id.String()

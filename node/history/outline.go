@@ -3,17 +3,17 @@ package history
 import (
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // maxOutlines bounds Book.outlines. It is a cache, and starts again when it is full.
 const maxOutlines = 1024
 
 type outlineKey struct {
-	job          raygo.JobID
+	job          model.JobID
 	kind, demand string
 	original     string
-	group        raygo.TaskID
+	group        model.TaskID
 }
 
 // Original is the function of a class whose calls have a name of their own, and "" for any other.

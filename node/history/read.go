@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Totals are the figures of a book as a whole.
@@ -13,7 +13,7 @@ type Totals struct {
 	Dropped  int         // of those, the ones that it no longer keeps
 	Missing  int         // attempts that the archive it was filled from did not have
 	First    time.Time   // when the oldest attempt outside the reserve began; zero if there is none
-	FailedBy [256]uint64 // failed attempts by raygo.Code
+	FailedBy [256]uint64 // failed attempts by model.Code
 }
 
 // Tallies calls f, if not nil, with every tally, and returns the totals of the same moment. The book
@@ -39,7 +39,7 @@ func (b *Book) Attempts() []Attempt {
 }
 
 // AttemptsOf copies the attempts of one task, oldest first.
-func (b *Book) AttemptsOf(task raygo.TaskID) (all []Attempt) {
+func (b *Book) AttemptsOf(task model.TaskID) (all []Attempt) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !task.IsZero() {
@@ -49,7 +49,7 @@ func (b *Book) AttemptsOf(task raygo.TaskID) (all []Attempt) {
 }
 
 // eachAttempt calls f with the attempts of a task, or of the job if task is zero, oldest first. The book is locked.
-func (b *Book) eachAttempt(job raygo.JobID, task raygo.TaskID, f func(*Attempt)) {
+func (b *Book) eachAttempt(job model.JobID, task model.TaskID, f func(*Attempt)) {
 	older := b.olderAttempts.of(b.whose[job])
 	for i := range older {
 		if r := &older[i].value; task.IsZero() || r.Task == task {
@@ -64,7 +64,7 @@ func (b *Book) eachAttempt(job raygo.JobID, task raygo.TaskID, f func(*Attempt))
 }
 
 // Progress is what a running task last reported, as "3/10" or "3". It is "" without a report.
-func (b *Book) Progress(task raygo.TaskID) string {
+func (b *Book) Progress(task model.TaskID) string {
 	b.mu.Lock()
 	n, ok := b.progress[task]
 	b.mu.Unlock()
@@ -95,7 +95,7 @@ func (b *Book) EverEnded() int {
 }
 
 // RanElsewhere adds to peers the others that ran attempts of a task, or of the job if task is zero.
-func (b *Book) RanElsewhere(job raygo.JobID, task raygo.TaskID, peers map[string]bool) {
+func (b *Book) RanElsewhere(job model.JobID, task model.TaskID, peers map[string]bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.eachAttempt(job, task, func(r *Attempt) {

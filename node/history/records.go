@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -36,7 +36,7 @@ type records[T any] struct {
 	jobOf  func(*T) *belonging
 }
 
-func newRecords[T any](b *Book, k kind, limit int, jobOf func(*T) raygo.JobID) records[T] {
+func newRecords[T any](b *Book, k kind, limit int, jobOf func(*T) model.JobID) records[T] {
 	return records[T]{
 		latest: ring[T]{limit: limit}, older: reserve[T]{kind: k, limit: max(limit/reserveShare, minReserve)},
 		jobOf: func(v *T) *belonging { return b.whose[jobOf(v)] },
@@ -44,8 +44,8 @@ func newRecords[T any](b *Book, k kind, limit int, jobOf func(*T) raygo.JobID) r
 }
 
 // jobNamed parses the job of a row that this peer has made.
-func jobNamed(text string) raygo.JobID {
-	id, _ := raygo.ParseJobID(text)
+func jobNamed(text string) model.JobID {
+	id, _ := model.ParseJobID(text)
 	return id
 }
 
@@ -92,7 +92,7 @@ func (r *records[T]) newest(recent func(*T) bool) []T {
 type Dropped struct{ Attempts, Spans, Waits, Transfers, Replays, Workers, Actors, Groups int }
 
 // Dropped counts what a job has lost, or all jobs if id is zero.
-func (b *Book) Dropped(id raygo.JobID) Dropped {
+func (b *Book) Dropped(id model.JobID) Dropped {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return Dropped{
@@ -105,7 +105,7 @@ func (b *Book) Dropped(id raygo.JobID) Dropped {
 }
 
 // DroppedSince is like Dropped for what Recent returns. It leaves out each kind whose ring reaches back before since.
-func (b *Book) DroppedSince(id raygo.JobID, since int64) ipc.Dropped {
+func (b *Book) DroppedSince(id model.JobID, since int64) ipc.Dropped {
 	all := b.Dropped(id)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -122,7 +122,7 @@ func (b *Book) DroppedSince(id raygo.JobID, since int64) ipc.Dropped {
 	return d
 }
 
-func (r *reserve[T]) droppedOf(b *Book, id raygo.JobID) int {
+func (r *reserve[T]) droppedOf(b *Book, id model.JobID) int {
 	if id.IsZero() {
 		return r.dropped
 	}

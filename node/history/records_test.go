@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -15,8 +15,8 @@ func TestEveryRecordIsKeptOrCounted(t *testing.T) {
 	b, random := NewBook(1), rand.New(rand.NewPCG(1, 2))
 	quiet := startJob(b).Job
 	b.WorkerEnded(&ipc.WorkerRow{JobID: quiet.String()})
-	absent := map[raygo.JobID]int{quiet: 1, {}: 1}
-	var jobs []raygo.JobID
+	absent := map[model.JobID]int{quiet: 1, {}: 1}
+	var jobs []model.JobID
 	for range 20 {
 		jobs = append(jobs, startJob(b).Job)
 	}
@@ -26,7 +26,7 @@ func TestEveryRecordIsKeptOrCounted(t *testing.T) {
 		for range random.IntN(150) {
 			b.WorkerEnded(&ipc.WorkerRow{JobID: job.String()})
 			absent[job]++
-			absent[raygo.JobID{}]++
+			absent[model.JobID{}]++
 		}
 		if random.IntN(2) == 0 {
 			b.Left(job)
@@ -35,7 +35,7 @@ func TestEveryRecordIsKeptOrCounted(t *testing.T) {
 	rows := b.DeadWorkers()
 	for i := range rows {
 		absent[jobNamed(rows[i].JobID)]--
-		absent[raygo.JobID{}]--
+		absent[model.JobID{}]--
 	}
 	if len(rows) > MaxDeadWorkers+minReserve || absent[quiet] > 0 {
 		t.Errorf("%d rows, and the quiet job has lost %d", len(rows), absent[quiet])
@@ -51,7 +51,7 @@ func TestOnlyAWindowBeforeTheRingLacksSpans(t *testing.T) {
 	b := NewBook(1)
 	job := startJob(b).Job
 	for i := range maxSpans + 7 {
-		b.Note(1, &ipc.Note{Task: raygo.NewTaskID(job, 1, 0), Span: "load", End: time.Unix(0, int64(i))})
+		b.Note(1, &ipc.Note{Task: model.NewTaskID(job, 1, 0), Span: "load", End: time.Unix(0, int64(i))})
 	}
 	if early, late := b.DroppedSince(job, 0), b.DroppedSince(job, 8); early.Spans != 7 || late.Spans != 0 {
 		t.Errorf("an early window lacks %+v, and a late one %+v", early, late)

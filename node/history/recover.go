@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -52,7 +52,7 @@ func (p *Archiver) mend(files *archive.Files) error {
 	}
 	for i := range rows {
 		row := &rows[i]
-		id, err := raygo.ParseJobID(row.JobID)
+		id, err := model.ParseJobID(row.JobID)
 		if err != nil {
 			continue
 		}
@@ -84,7 +84,7 @@ func (p *Archiver) mend(files *archive.Files) error {
 
 // endInterrupted records as failed a job that was running when this peer died. Its end is the last sign of life in the
 // archive. A detached job is recorded as unknown instead, since it may go on elsewhere.
-func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.Running) error {
+func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *archive.Running) error {
 	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached || row.Submitted
 	if detached {
 		left = archive.Unfinished{}
@@ -96,7 +96,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	if ran.Time.After(end) {
 		end = ran.Time
 	}
-	ended := map[raygo.TaskID]bool{} // tasks that ended after the snapshot
+	ended := map[model.TaskID]bool{} // tasks that ended after the snapshot
 	b := NewBook(1)
 	maps.Copy(b.runs, ran.Peers)
 	missing, err := p.fill(b, id, false, func(a *archive.Attempt) {
@@ -123,7 +123,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 	left.Begun = slices.DeleteFunc(left.Begun, func(a archive.Attempt) bool { return ended[a.Task] })
 	for i := range left.Begun {
 		a := &left.Begun[i]
-		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: raygo.CodeJobEnded, Message: peerKilled}
+		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: model.CodeJobEnded, Message: peerKilled}
 		b.enter(endedOf(a, id), &Class{Job: id})
 	}
 	for function, tasks := range left.Tasks {
@@ -154,7 +154,7 @@ func (p *Archiver) endInterrupted(id raygo.JobID, row *ipc.JobRow, ran *archive.
 }
 
 // countsOf returns a job's tallies in the archive's form. The book is locked, or not shared.
-func (b *Book) countsOf(id raygo.JobID) []archive.Count {
+func (b *Book) countsOf(id model.JobID) []archive.Count {
 	var own []*Tally
 	for _, t := range b.tallies.all {
 		if t.Job == id {
@@ -180,7 +180,7 @@ func (b *Book) countsOf(id raygo.JobID) []archive.Count {
 
 // recall enters the archived counts of a job. This peer's own attempts get the name of an earlier
 // run: see earlierRun. Those of other peers are left to them, since they can still list them.
-func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
+func (b *Book) recall(id model.JobID, self string, counts []archive.Count) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range counts {
@@ -202,7 +202,7 @@ func (b *Book) recall(id raygo.JobID, self string, counts []archive.Count) {
 
 func tallyFrom(r *ipc.FunctionRow) *Tally {
 	t := &Tally{
-		Finished: r.States[raygo.Finished.String()], Failed: r.States[raygo.Failed.String()], Retries: r.Retries,
+		Finished: r.States[model.Finished.String()], Failed: r.States[model.Failed.String()], Retries: r.Retries,
 		Reruns: r.Reruns, Dependents: r.Dependents, stopped: r.Stopped, Run: r.Run, Wait: r.Wait,
 	}
 	for i := range r.Failures {

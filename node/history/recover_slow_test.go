@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestACutHistorySaysSo(t *testing.T) {
-	job := raygo.NewJobID()
+	job := model.NewJobID()
 	dir, segment := archived(t, job, ipc.JobRunning, true)
 	whole, err := os.ReadFile(segment)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -23,7 +23,7 @@ func openArchiver(dir string) (*Archiver, error) {
 }
 
 // archived returns the directory of a peer that was killed after a job's five tasks, and its segment.
-func archived(t *testing.T, job raygo.JobID, state string, ended bool) (dir, segment string) {
+func archived(t *testing.T, job model.JobID, state string, ended bool) (dir, segment string) {
 	dir = t.TempDir()
 	p, err := openArchiver(dir)
 	if err != nil {
@@ -44,7 +44,7 @@ func archived(t *testing.T, job raygo.JobID, state string, ended bool) (dir, seg
 	return dir, filepath.Join(dir, "0000000000000000-"+job.String())
 }
 
-func reopened(t *testing.T, dir string, job raygo.JobID) *ipc.JobRow {
+func reopened(t *testing.T, dir string, job model.JobID) *ipc.JobRow {
 	t.Helper()
 	p, err := openArchiver(dir)
 	if err != nil || p.book.Job(job) == nil {
@@ -55,7 +55,7 @@ func reopened(t *testing.T, dir string, job raygo.JobID) *ipc.JobRow {
 
 func TestOnlyAnOrdinaryJobFailsWithItsPeer(t *testing.T) {
 	for state, want := range map[string]string{ipc.JobRunning: ipc.JobFailed, ipc.JobDetached: ipc.JobUnknown} {
-		job := raygo.NewJobID()
+		job := model.NewJobID()
 		dir, _ := archived(t, job, state, false)
 		if r := reopened(t, dir, job); r.State != want || r.Finished != 5 || r.Failed != 0 || r.Cut {
 			t.Errorf("a job that was %s: %+v", state, r)
@@ -64,7 +64,7 @@ func TestOnlyAnOrdinaryJobFailsWithItsPeer(t *testing.T) {
 }
 
 func TestANewerHistoryIsLeftAlone(t *testing.T) {
-	dir, segment := archived(t, raygo.NewJobID(), ipc.JobRunning, true)
+	dir, segment := archived(t, model.NewJobID(), ipc.JobRunning, true)
 	err := errors.Join(
 		os.WriteFile(filepath.Join(dir, "format"), format.Header("history", 2), 0o600),
 		os.WriteFile(segment, []byte("of another layout"), 0o600))
@@ -79,7 +79,7 @@ func TestANewerHistoryIsLeftAlone(t *testing.T) {
 
 func TestALivingActorEndsWithItsJobUnlessThatMayGoOn(t *testing.T) {
 	for state, want := range map[string]int{ipc.JobRunning: 2, ipc.JobDetached: 1} {
-		dir, job := t.TempDir(), raygo.NewJobID()
+		dir, job := t.TempDir(), model.NewJobID()
 		p, err := openArchiver(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -110,7 +110,7 @@ func TestALivingActorEndsWithItsJobUnlessThatMayGoOn(t *testing.T) {
 }
 
 func TestAJobThatHasLeftKeepsTheEndThatItHadElsewhere(t *testing.T) {
-	job := raygo.NewJobID()
+	job := model.NewJobID()
 	dir, _ := archived(t, job, ipc.JobDetached, false)
 	p, err := openArchiver(dir)
 	if err != nil {
@@ -130,14 +130,14 @@ func TestTheEndOfAJobIsWrittenAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.book.JobChanged(raygo.NewJobID(), ipc.JobRow{State: ipc.JobFinished, Ended: time.Now()})
+	p.book.JobChanged(model.NewJobID(), ipc.JobRow{State: ipc.JobFinished, Ended: time.Now()})
 	if len(p.book.wake) == 0 {
 		t.Error("it waits for the next tick")
 	}
 }
 
 func TestARunningJobWhoseHistoryWasEmptiedIsUnknown(t *testing.T) {
-	job := raygo.NewJobID()
+	job := model.NewJobID()
 	dir, segment := archived(t, job, ipc.JobDetached, false)
 	if err := os.Truncate(segment, 0); err != nil {
 		t.Fatal(err)

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestBusyJobsLeaveTheHistoryOfAQuietOne(t *testing.T) {
 	const limit = 2000
 	b := NewBook(limit)
-	run := func(tasks int) raygo.JobID {
-		cl := &Class{Job: raygo.NewJobID()}
+	run := func(tasks int) model.JobID {
+		cl := &Class{Job: model.NewJobID()}
 		b.Belongs(cl.Job, "ann")
 		for i := range tasks {
 			e := endedTask(cl.Job, i)
@@ -28,7 +28,7 @@ func TestBusyJobsLeaveTheHistoryOfAQuietOne(t *testing.T) {
 	run(maxSpans)
 	run(maxSpans)
 
-	all, first := b.Attempts(), raygo.NewTaskID(quiet, 1, 0)
+	all, first := b.Attempts(), model.NewTaskID(quiet, 1, 0)
 	if all[0].Task != first || len(b.AttemptsOf(first)) != 1 || len(all) > limit*11/10 {
 		t.Errorf("%d attempts, from %s", len(all), all[0].Task)
 	}
@@ -51,7 +51,7 @@ func TestBusyJobsLeaveTheHistoryOfAQuietOne(t *testing.T) {
 }
 
 func startJob(b *Book) *Class {
-	cl := &Class{Job: raygo.NewJobID()}
+	cl := &Class{Job: model.NewJobID()}
 	b.Belongs(cl.Job, "ann")
 	return cl
 }
@@ -59,7 +59,7 @@ func startJob(b *Book) *Class {
 func TestAQuietJobKeepsItsWaitsTransfersAndReplays(t *testing.T) {
 	for _, args := range [][]byte{nil, make([]byte, maxReplaySize)} {
 		b := NewBook(1)
-		run := func(tasks int) raygo.TaskID {
+		run := func(tasks int) model.TaskID {
 			cl := startJob(b)
 			for i := range tasks {
 				e := endedTask(cl.Job, i)
@@ -68,7 +68,7 @@ func TestAQuietJobKeepsItsWaitsTransfersAndReplays(t *testing.T) {
 				b.Waited(e.Task, 1, 1)
 				b.Bringing(e.Task.Object(0), "far", e.Task, false)(5)
 			}
-			return raygo.NewTaskID(cl.Job, 1, 0)
+			return model.NewTaskID(cl.Job, 1, 0)
 		}
 		quiet := run(3)
 		run(maxWaits)

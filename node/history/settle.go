@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -21,7 +21,7 @@ func isTrueEnd(r *ipc.JobRow) bool {
 // Settle gives a job that has left this peer the end that it had elsewhere, so that the end is still known
 // when the job's last owner has gone. It ignores the rows of all other jobs.
 func (b *Book) Settle(end *ipc.JobRow) {
-	id, err := raygo.ParseJobID(end.JobID)
+	id, err := model.ParseJobID(end.JobID)
 	if err != nil || !isTrueEnd(end) {
 		return
 	}
@@ -60,7 +60,7 @@ func (b *Book) SettleAll(listed []ipc.JobRow) {
 // keepIfOpen remembers the end of a job that is still open at this peer, so that SettleAll can apply it once the job
 // has left and has a row.
 func (b *Book) keepIfOpen(end ipc.JobRow) {
-	id, _ := raygo.ParseJobID(end.JobID) // no job has the zero ID
+	id, _ := model.ParseJobID(end.JobID) // no job has the zero ID
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	same := func(r ipc.JobRow) bool { return r.JobID == end.JobID }

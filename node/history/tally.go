@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -15,7 +15,7 @@ const maxTallies = 2_000
 
 // tallyKey is what attempts are counted by.
 type tallyKey struct {
-	Job      raygo.JobID // zero in a tally that merges several jobs
+	Job      model.JobID // zero in a tally that merges several jobs
 	Function string
 	Peer     string // that ran them; "" for this one
 	Keeper   string // that counts them instead while it is linked; "" for none
@@ -46,7 +46,7 @@ func (t *Tally) others() string {
 }
 
 // IsOf reports whether the tally belongs to the total of a job, or to that of all jobs if job is zero.
-func (t *Tally) IsOf(job raygo.JobID) bool {
+func (t *Tally) IsOf(job model.JobID) bool {
 	if job.IsZero() {
 		return !t.isRest
 	}
@@ -123,13 +123,13 @@ func (t *Tally) ended(e *msg.Ended) {
 	if !e.Started.IsZero() {
 		t.addTimes(e)
 	}
-	isDependent := e.State == raygo.Failed && t.addFailure(e)
+	isDependent := e.State == model.Failed && t.addFailure(e)
 	switch {
 	case e.Retried:
 		t.Retries++
 	case e.Rerun:
 		t.Reruns++
-		if e.State == raygo.Failed {
+		if e.State == model.Failed {
 			t.failedReruns++
 		}
 	default:
@@ -140,7 +140,7 @@ func (t *Tally) ended(e *msg.Ended) {
 // taskEnded counts the attempt that gives a task its state.
 func (t *Tally) taskEnded(e *msg.Ended, isDependent bool) {
 	t.lately.add(e.Ended.Unix())
-	if e.State != raygo.Failed {
+	if e.State != model.Failed {
 		t.Finished++
 		return
 	}
@@ -148,7 +148,7 @@ func (t *Tally) taskEnded(e *msg.Ended, isDependent bool) {
 	if isDependent {
 		t.Dependents++
 	}
-	if e.Failure.Code == raygo.CodeJobEnded {
+	if e.Failure.Code == model.CodeJobEnded {
 		t.stopped++
 	}
 }
@@ -168,7 +168,7 @@ func (t *Tally) addFailure(e *msg.Ended) (isDependent bool) {
 }
 
 // renamed is the key under which the tally's attempts count for another job or function.
-func (t *Tally) renamed(job raygo.JobID, function string) tallyKey {
+func (t *Tally) renamed(job model.JobID, function string) tallyKey {
 	return tallyKey{Job: job, Function: function, Peer: t.Peer, Keeper: t.Keeper}
 }
 
@@ -202,7 +202,7 @@ type tallies struct {
 }
 
 // jobTable has the jobs that a book knows.
-type jobTable map[raygo.JobID]*belonging
+type jobTable map[model.JobID]*belonging
 
 func (jobs jobTable) hasEnded(t *Tally) bool { return jobs[t.Job] == nil || !jobs[t.Job].live }
 
@@ -262,8 +262,8 @@ func isGone(t *Tally) bool { return t.isGone }
 func byAttempts(a, b *Tally) int { return cmp.Compare(a.Attempts(), b.Attempts()) }
 
 // firstToGo returns the oldest job that has ended, or else the one that has most tallies.
-func (ts *tallies) firstToGo(jobs jobTable) (largest raygo.JobID) {
-	counts := map[raygo.JobID]int{}
+func (ts *tallies) firstToGo(jobs jobTable) (largest model.JobID) {
+	counts := map[model.JobID]int{}
 	for _, t := range ts.old {
 		if jobs.hasEnded(t) {
 			return t.Job
@@ -289,7 +289,7 @@ func (ts *tallies) makeRoom(jobs jobTable) {
 	for _, t := range own[:quarter(len(own))] {
 		t.isGone = true
 		ts.merges++
-		merged := ts.at(t.renamed(raygo.JobID{}, t.Function))
+		merged := ts.at(t.renamed(model.JobID{}, t.Function))
 		merged.take(t)
 		merged.merges = ts.merges
 		rest := t.renamed(job, t.others())
@@ -312,13 +312,13 @@ func (ts *tallies) makeRoom(jobs jobTable) {
 func (ts *tallies) mergeUnused() {
 	used := make(map[tallyKey]bool, len(ts.old))
 	for _, t := range ts.old {
-		used[t.renamed(raygo.JobID{}, t.Function)] = true
+		used[t.renamed(model.JobID{}, t.Function)] = true
 	}
 	unused := slices.DeleteFunc(slices.Clone(ts.merged), func(t *Tally) bool { return used[t.tallyKey] })
 	slices.SortFunc(unused, func(a, b *Tally) int { return cmp.Compare(a.merges, b.merges) })
 	for _, t := range unused[:min(len(unused), quarter(len(ts.merged)))] {
 		t.isGone = true
-		k := t.renamed(raygo.JobID{}, t.others())
+		k := t.renamed(model.JobID{}, t.others())
 		if ts.all[k] == nil && len(ts.all) >= maxPeerNames {
 			k.Keeper = ""
 			if k.Peer != "" {
@@ -393,10 +393,10 @@ func (t *Tally) JobID() string {
 func (t *Tally) States() map[string]int {
 	states := map[string]int{}
 	if t.Finished > 0 {
-		states[raygo.Finished.String()] = t.Finished
+		states[model.Finished.String()] = t.Finished
 	}
 	if t.Failed > 0 {
-		states[raygo.Failed.String()] = t.Failed
+		states[model.Failed.String()] = t.Failed
 	}
 	return states
 }

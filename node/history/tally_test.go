@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // callNames ends one attempt of each of so many names.
-func callNames(b *Book, job raygo.JobID, peer, prefix string, names int) {
+func callNames(b *Book, job model.JobID, peer, prefix string, names int) {
 	for i := range names {
 		e := endedTask(job, b.EverEnded())
 		e.Function, e.Peer = fmt.Sprint(prefix, i), peer
@@ -18,7 +18,7 @@ func callNames(b *Book, job raygo.JobID, peer, prefix string, names int) {
 }
 
 // counted sums up the tallies of a job, or of all, by function and by peer.
-func counted(b *Book, job raygo.JobID) (byFunction, byPeer map[string]int) {
+func counted(b *Book, job model.JobID) (byFunction, byPeer map[string]int) {
 	byFunction, byPeer = map[string]int{}, map[string]int{}
 	b.Tallies(func(t *Tally) {
 		if t.IsOf(job) {
@@ -36,7 +36,7 @@ func TestTheJobWithMostNamesGivesWayAndTotalsStayRight(t *testing.T) {
 	b.Left(past)
 	callNames(b, big, "far", "big", 3*maxTallies)
 	callNames(b, small, "far", "small", 80)
-	for job, want := range map[raygo.JobID]int{past: 5, big: 3 * maxTallies, small: 80, {}: 3*maxTallies + 85} {
+	for job, want := range map[model.JobID]int{past: 5, big: 3 * maxTallies, small: 80, {}: 3*maxTallies + 85} {
 		if _, got := counted(b, job); got["far"] != want || len(got) != 1 {
 			t.Errorf("want %d attempts at the other peer: %v", want, got)
 		}
@@ -46,7 +46,7 @@ func TestTheJobWithMostNamesGivesWayAndTotalsStayRight(t *testing.T) {
 	}
 	archived := 0
 	for _, c := range b.countsOf(big) {
-		archived += c.Row.States[raygo.Finished.String()]
+		archived += c.Row.States[model.Finished.String()]
 	}
 	if archived != 3*maxTallies {
 		t.Errorf("the archive would count %d attempts", archived)
@@ -66,7 +66,7 @@ func TestUnusedNamesGoAndAUsedOneNeverFalls(t *testing.T) {
 	for i := range 3 * maxTallies {
 		run(fmt.Sprint("b", i), 1)
 	}
-	names, _ := counted(b, raygo.JobID{})
+	names, _ := counted(b, model.JobID{})
 	if names["embed0"] != 2 || names["a0"] != 0 || len(b.tallies.all) > 3*maxTallies+1 {
 		t.Errorf("embed has %d, a has %d, in %d tallies", names["embed0"], names["a0"], len(b.tallies.all))
 	}

@@ -3,7 +3,7 @@ package history
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 )
 
@@ -11,14 +11,14 @@ import (
 // Both are worked out from the order of each task's attempts when such a job is read.
 
 // repeatedTasks has the tasks of a job that had several attempts.
-type repeatedTasks map[raygo.TaskID]*repeatedTask
+type repeatedTasks map[model.TaskID]*repeatedTask
 
 type repeatedTask struct {
 	last        uint32 // the number of its last attempt
 	hasFinished bool   // in an attempt that has been marked
 }
 
-func (p *Archiver) repeatedTasks(id raygo.JobID) (repeatedTasks, error) {
+func (p *Archiver) repeatedTasks(id model.JobID) (repeatedTasks, error) {
 	all := repeatedTasks{}
 	_, err := p.archive.Read(id, func(a *archive.Attempt) {
 		if a.Number > 0 {
@@ -34,9 +34,9 @@ func (all repeatedTasks) mark(a *archive.Attempt) {
 	if t == nil || a.Retried || a.Rerun {
 		return
 	}
-	a.Retried = a.State == raygo.Failed && a.Number < t.last
+	a.Retried = a.State == model.Failed && a.Number < t.last
 	a.Rerun = t.hasFinished && a.Task != a.Class.Actor // Each start of an actor counts as a task.
-	t.hasFinished = t.hasFinished || a.State == raygo.Finished
+	t.hasFinished = t.hasFinished || a.State == model.Finished
 }
 
 // areOfTasks reports whether a job has counts, and of the present kind.
@@ -49,7 +49,7 @@ func needsRecount(counts []archive.Count) bool {
 
 // countTasks returns a job's archived counts as counts of tasks. filled is a book with the job's archived attempts.
 // Attempts that the archive has lost go on counting as tasks.
-func countTasks(counts []archive.Count, filled *Book, id raygo.JobID) []archive.Count {
+func countTasks(counts []archive.Count, filled *Book, id model.JobID) []archive.Count {
 	if !needsRecount(counts) {
 		return counts
 	}
@@ -73,7 +73,7 @@ func countTasks(counts []archive.Count, filled *Book, id raygo.JobID) []archive.
 }
 
 // counts returns the counts of an archived job's tasks.
-func (p *Archiver) counts(id raygo.JobID) ([]archive.Count, error) {
+func (p *Archiver) counts(id model.JobID) ([]archive.Count, error) {
 	counts, err := p.archive.Counts(id)
 	if err != nil || !needsRecount(counts) {
 		return counts, err

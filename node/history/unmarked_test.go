@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -15,14 +15,14 @@ func TestAttemptsOfEarlierReleasesAreToldApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, class := raygo.NewJobID(), &archive.Class{Function: "f"}
+	job, class := model.NewJobID(), &archive.Class{Function: "f"}
 	var attempts []archive.Attempt
-	for task, states := range [][]raygo.TaskState{
-		{raygo.Finished, raygo.Finished}, {raygo.Failed, raygo.Finished}, {raygo.Failed, raygo.Failed}, {raygo.Failed},
+	for task, states := range [][]model.TaskState{
+		{model.Finished, model.Finished}, {model.Failed, model.Finished}, {model.Failed, model.Failed}, {model.Failed},
 	} {
 		for i, state := range states {
 			attempts = append(attempts, archive.Attempt{
-				Task: raygo.NewTaskID(job, 1, uint32(task)), Class: class, Number: uint32(i), State: state, Ended: 1,
+				Task: model.NewTaskID(job, 1, uint32(task)), Class: class, Number: uint32(i), State: state, Ended: 1,
 			})
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Bounds of what is remembered for streams.
@@ -15,22 +15,22 @@ const (
 
 // Wait is a time in which a running task waited for other tasks, and then for a CPU.
 type Wait struct {
-	Task       raygo.TaskID
+	Task       model.TaskID
 	PID        int32
 	Start, End int64 // Unix nanoseconds
 }
 
 // Transfer is an object that was brought here.
 type Transfer struct {
-	Object            raygo.ObjectID
+	Object            model.ObjectID
 	Bytes, Start, End int64
 	// From is the peer that was asked first. Task is the task that needed the object, or zero.
 	From string
-	Task raygo.TaskID
+	Task model.TaskID
 }
 
 // Waited notes that a task waited from since, in Unix nanoseconds, until now.
-func (b *Book) Waited(task raygo.TaskID, pid int, since int64) {
+func (b *Book) Waited(task model.TaskID, pid int, since int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.waits.add(Wait{Task: task, PID: int32(pid), Start: since, End: time.Now().UnixNano()})
@@ -38,7 +38,7 @@ func (b *Book) Waited(task raygo.TaskID, pid int, since int64) {
 
 // Bringing notes that an object is on its way from another peer. awaited is false for a spare copy. Call end with the
 // object's size, or with 0 if it has not come.
-func (b *Book) Bringing(id raygo.ObjectID, from string, task raygo.TaskID, awaited bool) (end func(bytes uint64)) {
+func (b *Book) Bringing(id model.ObjectID, from string, task model.TaskID, awaited bool) (end func(bytes uint64)) {
 	t := Transfer{Object: id, From: from, Task: task, Start: time.Now().UnixNano()}
 	account := func(int64) {}
 	if awaited {
@@ -71,7 +71,7 @@ func (b *Book) addTransfer(t *Transfer) int64 {
 }
 
 // FetchedFor returns the time from the start of the first transfer for a task to the end of the last, and their bytes.
-func (b *Book) FetchedFor(task raygo.TaskID) (took time.Duration, bytes int64) {
+func (b *Book) FetchedFor(task model.TaskID) (took time.Duration, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var start, end int64

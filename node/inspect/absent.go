@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -54,8 +54,8 @@ func (g *gathering) absent() []string {
 
 // withAbsent adds the absent peers to the refusal of an ID that no peer knew.
 func (g *gathering) withAbsent(err error) error {
-	f, ok := errors.AsType[*raygo.Failure](err)
-	if !ok || f.Code != raygo.CodeRefused || !strings.HasPrefix(f.Message, "there is no ") {
+	f, ok := errors.AsType[*model.Failure](err)
+	if !ok || f.Code != model.CodeRefused || !strings.HasPrefix(f.Message, "there is no ") {
 		return err
 	}
 	absent := g.absent()
@@ -127,7 +127,7 @@ func (in *Inspector) isNews(r *ipc.JobRow) bool {
 	if r.Ended.IsZero() || r.State == ipc.JobUnknown {
 		return false
 	}
-	id, _ := raygo.ParseJobID(r.JobID) // no job has the zero ID
+	id, _ := model.ParseJobID(r.JobID) // no job has the zero ID
 	if own := in.book.Job(id); own != nil {
 		return history.MayGoOn(own) && own.State != r.State
 	}
@@ -154,7 +154,7 @@ func (g *gathering) failLost(ctx context.Context, rows []ipc.JobRow) {
 // findJob returns how the peers list the job whose full ID the question has. If none does, absent says
 // whether one that does not answer may.
 func (g *gathering) findJob(ctx context.Context, a *Asker) (row *ipc.JobRow, absent bool) {
-	id, err := raygo.ParseJobID(g.q.ID)
+	id, err := model.ParseJobID(g.q.ID)
 	if err != nil {
 		return nil, false
 	}
@@ -192,8 +192,8 @@ func (g *gathering) cancel(ctx context.Context, a *Asker) (*ipc.CancelReport, er
 // uncancelled is the answer when no peer has cancelled a job or task. Only an owner does that, so a job
 // may be out of reach, or may have ended at a peer that is gone.
 func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelReport, error) {
-	f, refused := errors.AsType[*raygo.Failure](g.err)
-	if !refused || f.Code != raygo.CodeRefused { // a peer that knows the job has said why
+	f, refused := errors.AsType[*model.Failure](g.err)
+	if !refused || f.Code != model.CodeRefused { // a peer that knows the job has said why
 		return nil, g.err
 	}
 	row, absent := g.findJob(ctx, a)
@@ -208,7 +208,7 @@ func (g *gathering) uncancelled(ctx context.Context, a *Asker) (*ipc.CancelRepor
 	default:
 		return &ipc.CancelReport{}, nil
 	}
-	return nil, raygo.Fail(raygo.CodeNotKnownYet,
+	return nil, model.Fail(model.CodeNotKnownYet,
 		"the state of job %s is not known yet, so cancel it again later: %s", g.q.ID, why)
 }
 

@@ -3,14 +3,14 @@ package inspect
 import (
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/place"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // mayUse returns an error unless the asker may see the job's data, and records a refusal for Asker.Denied. Every
 // check of Book.MayUse in this package must go through it, or Denied would miss that refusal.
-func (in *Inspector) mayUse(a *Asker, job raygo.JobID) error {
+func (in *Inspector) mayUse(a *Asker, job model.JobID) error {
 	if job == a.TaskOf && !job.IsZero() {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (in *Inspector) seesInto(a *Asker) func(job string) bool {
 		}
 		sees, ok := known[job]
 		if !ok {
-			id, err := raygo.ParseJobID(job)
+			id, err := model.ParseJobID(job)
 			sees = in.mayUse(a, id) == nil && err == nil
 			known[job] = sees
 		}

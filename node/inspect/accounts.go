@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
@@ -18,7 +18,7 @@ import (
 const (
 	queryAccount  = "account"  // accounting.Account of the job in ID
 	queryHoldings = "holdings" // accounting.Holdings
-	querySpilled  = "spilled"  // []raygo.ObjectID
+	querySpilled  = "spilled"  // []model.ObjectID
 )
 
 const (
@@ -55,7 +55,7 @@ type watchedJob struct {
 }
 
 // watch notes a sample of a job that this peer owns. The loop is held.
-func (in *Inspector) watch(id raygo.JobID, a *sched.Activity, now time.Time) {
+func (in *Inspector) watch(id model.JobID, a *sched.Activity, now time.Time) {
 	w := in.watched[id]
 	if w == nil {
 		w = &watchedJob{began: now, collected: now, peers: map[string]bool{}}
@@ -89,7 +89,7 @@ func (in *Inspector) watchJobs(ctx context.Context) {
 }
 
 // dueAccounts lists the jobs whose accounts are to be collected now.
-func (in *Inspector) dueAccounts() (due []raygo.JobID) {
+func (in *Inspector) dueAccounts() (due []model.JobID) {
 	in.state.Lock()
 	defer in.state.Unlock()
 	for id, w := range in.watched {
@@ -103,7 +103,7 @@ func (in *Inspector) dueAccounts() (due []raygo.JobID) {
 }
 
 // updateAccount collects the accounts of a job. If that has ended, they become its final figures.
-func (in *Inspector) updateAccount(ctx context.Context, id raygo.JobID) {
+func (in *Inspector) updateAccount(ctx context.Context, id model.JobID) {
 	in.state.Lock()
 	gone := in.watched[id].gone
 	in.state.Unlock()
@@ -118,7 +118,7 @@ func (in *Inspector) updateAccount(ctx context.Context, id raygo.JobID) {
 }
 
 // collect asks the other peers of a job for their accounts. It reports false unless the job is watched.
-func (in *Inspector) collect(ctx context.Context, id raygo.JobID, wait time.Duration) bool {
+func (in *Inspector) collect(ctx context.Context, id model.JobID, wait time.Duration) bool {
 	in.state.Lock()
 	w := in.watched[id]
 	if w == nil {
@@ -156,7 +156,7 @@ func askOthers[T any](
 
 // ownAccount answers queryAccount.
 func (in *Inspector) ownAccount(q *ipc.Query) (*accounting.Account, error) {
-	id, err := raygo.ParseJobID(q.ID)
+	id, err := model.ParseJobID(q.ID)
 	return in.book.OwnAccount(id), err
 }
 
@@ -170,7 +170,7 @@ func (in *Inspector) withBreakdowns(ctx context.Context, q *ipc.Query, rows []ip
 			r.Breakdown, r.Calls = nil, nil
 			continue
 		}
-		id, _ := raygo.ParseJobID(r.JobID) // a row has a valid ID
+		id, _ := model.ParseJobID(r.JobID) // a row has a valid ID
 		if r.PeerID != in.id {
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // unshared is a State that only one goroutine uses.
@@ -22,7 +22,7 @@ func TestAJobOnManyPeersIsCollectedLessOften(t *testing.T) {
 			for i := range peers {
 				job.peers[strconv.Itoa(i)] = true
 			}
-			in := &Inspector{state: unshared{}, watched: map[raygo.JobID]*watchedJob{{1}: job}}
+			in := &Inspector{state: unshared{}, watched: map[model.JobID]*watchedJob{{1}: job}}
 			for len(in.dueAccounts()) == 0 {
 				time.Sleep(time.Second)
 			}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
@@ -185,7 +185,7 @@ func checkpointMetrics(s scrape.Sink, all []msg.Actor) {
 }
 
 // idText is a task's ID, or "" for the zero one.
-func idText(id raygo.TaskID) string {
+func idText(id model.TaskID) string {
 	if id.IsZero() {
 		return ""
 	}

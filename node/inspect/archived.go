@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
@@ -24,7 +24,7 @@ const keptBook = time.Minute
 // lookback caches the archived job that was loaded last.
 type lookback struct {
 	mu  sync.Mutex // guards all below; held while a book is filled
-	job raygo.JobID
+	job model.JobID
 	// past is the Inspector that knows only job, or nil.
 	past *Inspector
 	// end drops past when it has not been used for keptBook.
@@ -33,17 +33,17 @@ type lookback struct {
 
 // askedOf returns the single job that a question is about, if an archive could answer it. Otherwise
 // it returns zero.
-func askedOf(q *ipc.Query) raygo.JobID {
+func askedOf(q *ipc.Query) model.JobID {
 	switch q.Op {
 	case ipc.QueryTask, ipc.QueryExplain, ipc.QueryFunctions, ipc.QueryStream:
-		if len(q.ID) >= 2*len(raygo.JobID{}) { // the beginning of a task's ID is its job's
-			id, _ := raygo.ParseJobID(q.ID[:2*len(raygo.JobID{})]) // zero if it is malformed
+		if len(q.ID) >= 2*len(model.JobID{}) { // the beginning of a task's ID is its job's
+			id, _ := model.ParseJobID(q.ID[:2*len(model.JobID{})]) // zero if it is malformed
 			return id
 		}
 	case ipc.QueryTasks, ipc.QuerySummary, ipc.QueryTimeline, ipc.QueryActors, ipc.QueryGroups:
 		for _, f := range q.Filters {
 			if text, ok := strings.CutPrefix(f, "job_id="); ok && (q.Op != ipc.QuerySummary || q.ID != "objects") {
-				id, _ := raygo.ParseJobID(text)
+				id, _ := model.ParseJobID(text)
 				return id
 			}
 		}
@@ -52,7 +52,7 @@ func askedOf(q *ipc.Query) raygo.JobID {
 		}
 		return idAsked(q, "actor_id").Job()
 	}
-	return raygo.JobID{}
+	return model.JobID{}
 }
 
 // onlyArchived reports whether this peer's archive has the whole answer to a question. The actors and
@@ -68,13 +68,13 @@ func (in *Inspector) onlyArchived(q *ipc.Query) bool {
 func isAboutActors(q *ipc.Query) bool { return q.Op == ipc.QueryActors || q.Op == ipc.QueryGroups }
 
 // isArchived reports whether a job ended before this peer started.
-func (in *Inspector) isArchived(id raygo.JobID) bool {
+func (in *Inspector) isArchived(id model.JobID) bool {
 	r := in.book.Job(id)
 	return r != nil && r.Past
 }
 
 // runs reports whether a job runs here.
-func (in *Inspector) runs(id raygo.JobID) bool {
+func (in *Inspector) runs(id model.JobID) bool {
 	in.state.Lock()
 	defer in.state.Unlock()
 	_, runs := in.state.Jobs()[id]
@@ -101,7 +101,7 @@ func (in *Inspector) lookBack(q *ipc.Query) (*Inspector, *ipc.Query, error) {
 }
 
 // openArchived returns an Inspector that knows one archived job and nothing else.
-func (in *Inspector) openArchived(id raygo.JobID) (*Inspector, error) {
+func (in *Inspector) openArchived(id model.JobID) (*Inspector, error) {
 	l := &in.lookback
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,13 +140,13 @@ type ended struct{ sync.Mutex }
 
 func (*ended) Class(msg.ClassID) *history.Class         { return nil }
 func (*ended) Worker(msg.WorkerID) (Worker, bool)       { return Worker{}, false }
-func (*ended) Jobs() map[raygo.JobID]bool               { return nil }
-func (*ended) Owner(raygo.JobID) (string, bool)         { return "", false }
+func (*ended) Jobs() map[model.JobID]bool               { return nil }
+func (*ended) Owner(model.JobID) (string, bool)         { return "", false }
 func (*ended) JobRow(*sched.JobView) (ipc.JobRow, bool) { return ipc.JobRow{}, false }
 func (*ended) Linked() map[string]bool                  { return nil }
 func (*ended) Offers() []msg.PeerUp                     { return nil }
-func (*ended) BareRow(raygo.JobID) ipc.JobRow           { return ipc.JobRow{} }
-func (*ended) Warn(raygo.JobID, string)                 {}
+func (*ended) BareRow(model.JobID) ipc.JobRow           { return ipc.JobRow{} }
+func (*ended) Warn(model.JobID, string)                 {}
 
 // maxBegun bounds the unfinished tasks that the archive lists one by one.
 const maxBegun = 1_000
@@ -198,7 +198,7 @@ func (in *Inspector) unfinished() *archive.Running {
 			Task: v.ID, Parent: v.Parent, Class: &archive.Class{
 				Function: v.Function, Original: cl.Original(), Resources: cl.Demand, Actor: v.Actor, Group: cl.Group(),
 			}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
-			State: raygo.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
+			State: model.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
 		})
 		r.Jobs[id] = u
 	})
@@ -217,8 +217,8 @@ func (in *Inspector) changed() (rows archive.Rows) {
 	actors, groups := in.livingActors(), in.core.Groups()
 	in.state.Unlock()
 	before := in.written
-	in.written = make(map[raygo.TaskID]version, len(actors)+len(groups))
-	differs := func(id raygo.TaskID, v version) bool {
+	in.written = make(map[model.TaskID]version, len(actors)+len(groups))
+	differs := func(id model.TaskID, v version) bool {
 		in.written[id] = v
 		return before[id] != v
 	}

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -14,13 +14,13 @@ import (
 // job's owner counts every task, and those at other peers as SUBMITTED_TO_WORKER. An executor only moves the tasks that
 // it has from that state to their true one, and so its own count of that state is negative.
 
-var submitted = raygo.SubmittedToWorker.String()
+var submitted = model.SubmittedToWorker.String()
 
 // eachCount calls live for the unfinished tasks of each class and done for each tally. A class is a function
 // with its options, and a tally counts ended attempts. It leaves out what a linked peer reports instead. It holds the
 // peer's lock throughout, so the counts agree.
 func (in *Inspector) eachCount(
-	q *ipc.Query, job raygo.JobID, live func(*history.Class, *ipc.FunctionRow), done func(*history.Tally),
+	q *ipc.Query, job model.JobID, live func(*history.Class, *ipc.FunctionRow), done func(*history.Tally),
 ) {
 	in.state.Lock()
 	defer in.state.Unlock()
@@ -58,7 +58,7 @@ func (in *Inspector) answering(q *ipc.Query) map[string]bool {
 func liveRow(k *sched.ClassCount, isCounted bool) ipc.FunctionRow {
 	states, all := map[string]int{}, 0
 	for s, tasks := range k.States {
-		states[raygo.TaskState(s).String()] = tasks
+		states[model.TaskState(s).String()] = tasks
 		all += tasks
 	}
 	for _, tasks := range k.Away {
@@ -81,14 +81,14 @@ func isNone(_ string, tasks int) bool { return tasks == 0 }
 // settleStates mends the sum of all peers' counts if executors have moved more tasks than the owner had given out.
 // Those tasks were still queued when the owner answered, or else had ended or were not submitted yet.
 func settleStates(states map[string]int) {
-	take := func(s raygo.TaskState) {
+	take := func(s model.TaskState) {
 		if taken := min(-states[submitted], states[s.String()]); taken > 0 {
 			states[s.String()] -= taken
 			states[submitted] += taken
 		}
 	}
-	take(raygo.PendingNodeAssignment)
-	for s := raygo.Finished; s > raygo.PendingArgsAvail; s-- {
+	take(model.PendingNodeAssignment)
+	for s := model.Finished; s > model.PendingArgsAvail; s-- {
 		take(s - 1)
 	}
 	maps.DeleteFunc(states, isNone)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -13,7 +13,7 @@ import (
 const detailMost = 100
 
 // detail collects a task's children, arguments and results.
-func (in *Inspector) detail(a *Asker, id raygo.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
+func (in *Inspector) detail(a *Asker, id model.TaskID, attempts []ipc.TaskRow) (*ipc.TaskDetail, error) {
 	d := &ipc.TaskDetail{Attempts: attempts}
 	// Children are listed here only if no other peer is asked. Otherwise the asking peer gathers them from all.
 	if a.Wide || in.archived {
@@ -56,7 +56,7 @@ func (in *Inspector) nameMaker(r *ipc.ObjectRow) {
 	if r.FuncName != "" {
 		return
 	}
-	task, _ := raygo.ParseTaskID(r.TaskID) // this peer has written it
+	task, _ := model.ParseTaskID(r.TaskID) // this peer has written it
 	if attempts := in.book.AttemptsOf(task); len(attempts) > 0 {
 		r.FuncName = attempts[0].Function
 	}
@@ -70,7 +70,7 @@ func childrenOf(task *ipc.TaskRow) *ipc.Query {
 
 // objectKnown returns an object's row. If the object was released, its size comes from kept: the task's last attempt,
 // whose arguments the history keeps for raygo replay. kept may be nil. The caller holds in.state.
-func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectRow {
+func (in *Inspector) objectKnown(id model.ObjectID, kept *msg.Ended) ipc.ObjectRow {
 	if v, ok := in.core.Object(id); ok {
 		r := in.objectRow(&v, nil)
 		r.Holders = in.core.HoldersOf(id)
@@ -90,7 +90,7 @@ func (in *Inspector) objectKnown(id raygo.ObjectID, kept *msg.Ended) ipc.ObjectR
 }
 
 // bids lists the offers that were compared for a task.
-func (in *Inspector) bids(id raygo.TaskID) []ipc.Bid {
+func (in *Inspector) bids(id model.TaskID) []ipc.Bid {
 	in.state.Lock()
 	defer in.state.Unlock()
 	d, ok := in.core.Explain(id)

@@ -1,7 +1,7 @@
 package inspect
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -17,7 +17,7 @@ func (in *Inspector) droppedFrom(q *ipc.Query, last string) history.Dropped {
 			return history.Dropped{}
 		}
 		if c.column == "job_id" && !c.not {
-			job, _ = raygo.ParseJobID(c.value)
+			job, _ = model.ParseJobID(c.value)
 		}
 	}
 	return in.book.Dropped(job)
@@ -25,7 +25,7 @@ func (in *Inspector) droppedFrom(q *ipc.Query, last string) history.Dropped {
 
 // droppedMetrics reports what the book has dropped. Attempts have a metric of their own.
 func (in *Inspector) droppedMetrics(s scrape.Sink) {
-	d := in.book.Dropped(raygo.JobID{})
+	d := in.book.Dropped(model.JobID{})
 	for kind, count := range map[string]int{
 		"span": d.Spans, "wait": d.Waits, "transfer": d.Transfers, "replay": d.Replays, "worker": d.Workers,
 		"actor": d.Actors, "placement_group": d.Groups,

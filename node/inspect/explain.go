@@ -9,7 +9,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -23,7 +23,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 		return nil, err
 	}
 	x := &ipc.Explanation{Task: decisive(rows.Rows), Detail: &ipc.TaskDetail{Attempts: rows.Rows}}
-	id, err := raygo.ParseTaskID(x.Task.TaskID)
+	id, err := model.ParseTaskID(x.Task.TaskID)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (in *Inspector) explain(a *Asker, q *ipc.Query) (*ipc.Explanation, error) {
 }
 
 // takesObjects reports whether a task has arguments that this peer may have had to fetch.
-func (in *Inspector) takesObjects(id raygo.TaskID) bool {
+func (in *Inspector) takesObjects(id model.TaskID) bool {
 	ranWith := func(r history.Attempt) bool { return r.Peer == nil && r.HasObjects }
 	if slices.ContainsFunc(in.book.AttemptsOf(id), ranWith) {
 		return true
@@ -104,7 +104,7 @@ func attemptText(r *ipc.TaskRow) string {
 	if r.WorkerPID != 0 {
 		where += fmt.Sprintf(", in process %d", r.WorkerPID)
 	}
-	over := r.State == raygo.Finished.String() || r.State == raygo.Failed.String()
+	over := r.State == model.Finished.String() || r.State == model.Failed.String()
 	switch {
 	case r.Started.IsZero() && over:
 		text += ", and it never ran"

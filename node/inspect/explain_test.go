@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sched"
@@ -16,15 +16,15 @@ import (
 
 func TestOnlyATaskThatTakesObjectsMayHaveFetchedThem(t *testing.T) {
 	in := &Inspector{state: &ended{}, book: history.NewBook(10), core: sched.New(sched.Config{Self: "self"})}
-	job, began := raygo.NewJobID(), time.Now()
+	job, began := model.NewJobID(), time.Now()
 	in.book.Belongs(job, "ann")
 	for i := range 25_000 {
-		task := raygo.NewTaskID(job, 2, uint32(i))
+		task := model.NewTaskID(job, 2, uint32(i))
 		in.book.Bringing(task.Object(0), "far", task, false)(1)
 	}
 	for objects := range 2 {
-		e := &msg.Ended{Task: raygo.NewTaskID(job, 1, uint32(objects)), Created: began, Ended: time.Now()}
-		e.State, e.Values = raygo.Finished, slices.Grow(e.Values, objects)[:objects]
+		e := &msg.Ended{Task: model.NewTaskID(job, 1, uint32(objects)), Created: began, Ended: time.Now()}
+		e.State, e.Values = model.Finished, slices.Grow(e.Values, objects)[:objects]
 		in.book.Ended(e, &history.Class{Job: job})
 		x, err := in.explain(&Asker{Wide: true, Caller: access.Caller{HasKey: true}}, &ipc.Query{ID: e.Task.String()})
 		if err != nil {

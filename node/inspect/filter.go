@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -84,14 +84,14 @@ func filteredHere[R any](in *Inspector, q *ipc.Query, rows []R, dropped int, red
 
 // idAsked is the ID of a task, an actor or a group that a question's filters require in a column; zero if
 // they require none.
-func idAsked(q *ipc.Query, column string) raygo.TaskID {
+func idAsked(q *ipc.Query, column string) model.TaskID {
 	for _, filter := range q.Filters {
 		c, _ := parseCondition(filter) // newFilter reports a malformed one
-		if id, err := raygo.ParseTaskID(c.value); err == nil && c.column == column && !c.not {
+		if id, err := model.ParseTaskID(c.value); err == nil && c.column == column && !c.not {
 			return id
 		}
 	}
-	return raygo.TaskID{}
+	return model.TaskID{}
 }
 
 // valueAsked is the value that a question's filters require in a column, or "".
@@ -219,36 +219,36 @@ func Resolve(what, prefix string, ids []string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", raygo.Fail(raygo.CodeRefused, "there is no %s %s here; see 'raygo list %ss'",
+		return "", model.Fail(model.CodeRefused, "there is no %s %s here; see 'raygo list %ss'",
 			what, prefix, what)
 	case 1:
 		return last, nil
 	}
-	return "", raygo.Fail(raygo.CodeRefused, "%s %s is not unique: %d IDs begin with it; use a longer prefix",
+	return "", model.Fail(model.CodeRefused, "%s %s is not unique: %d IDs begin with it; use a longer prefix",
 		what, prefix, len(found))
 }
 
 // jobIn is the job whose ID a question has, or jobAsked if it has none.
-func jobIn(q *ipc.Query) (raygo.JobID, error) {
+func jobIn(q *ipc.Query) (model.JobID, error) {
 	if q.ID == "" {
 		return jobAsked(q)
 	}
-	id, err := raygo.ParseJobID(q.ID)
+	id, err := model.ParseJobID(q.ID)
 	if err != nil {
-		return id, raygo.Fail(raygo.CodeRefused, "%q is not a job ID: %v", q.ID, err)
+		return id, model.Fail(model.CodeRefused, "%q is not a job ID: %v", q.ID, err)
 	}
 	return id, nil
 }
 
 // jobAsked is the one job that a question is about, by a filter job_id=ID; zero for all.
-func jobAsked(q *ipc.Query) (id raygo.JobID, err error) {
+func jobAsked(q *ipc.Query) (id model.JobID, err error) {
 	for _, f := range q.Filters {
 		text, ok := strings.CutPrefix(f, "job_id=")
 		if !ok {
-			return id, raygo.Fail(raygo.CodeRefused, "filter %q: the only filter allowed here is job_id=ID", f)
+			return id, model.Fail(model.CodeRefused, "filter %q: the only filter allowed here is job_id=ID", f)
 		}
-		if id, err = raygo.ParseJobID(text); err != nil {
-			return id, raygo.Fail(raygo.CodeRefused, "filter %q: %v", f, err)
+		if id, err = model.ParseJobID(text); err != nil {
+			return id, model.Fail(model.CodeRefused, "filter %q: %v", f, err)
 		}
 	}
 	return id, nil

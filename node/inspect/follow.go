@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -100,8 +100,8 @@ func (g *gathering) mayHaveLog(ctx context.Context, peers []string) []string {
 	q := ipc.Marshal(&ipc.Query{Op: ipc.QueryLogs, ID: g.q.ID, Page: output.Start})
 	errs := g.in.cfg.Peers.AskEach(ctx, resting, wire.OpLook, q, gatherWait, func(string, []byte) error { return nil })
 	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool {
-		f, refused := errors.AsType[*raygo.Failure](errs[peer])
-		return refused && f.Code == raygo.CodeRefused
+		f, refused := errors.AsType[*model.Failure](errs[peer])
+		return refused && f.Code == model.CodeRefused
 	})
 }
 
@@ -137,14 +137,14 @@ func (g *gathering) sumUp(logs []*peerLog) (known bool, ran map[string]bool) {
 }
 
 func notYours(err error) bool {
-	f, ok := errors.AsType[*raygo.Failure](err)
-	return ok && f.Code == raygo.CodeNotYours
+	f, ok := errors.AsType[*model.Failure](err)
+	return ok && f.Code == model.CodeNotYours
 }
 
 // isBusy reports whether a question was refused at a bound, so that the peer may well have had an answer.
 func isBusy(err error) bool {
-	f, ok := errors.AsType[*raygo.Failure](err)
-	return ok && f.Code == raygo.CodeQueueFull
+	f, ok := errors.AsType[*model.Failure](err)
+	return ok && f.Code == model.CodeQueueFull
 }
 
 // following reads the output of all peers, those that come later too.
@@ -210,7 +210,7 @@ func (g *gathering) followLogs(whole context.Context, a *Asker) (*ipc.LogChunk, 
 			case f.jobGoesOn(ctx):
 				lastRound = false
 				if time.Since(f.seen) > outOfReachWait {
-					return nil, raygo.Fail(raygo.CodeNotKnownYet,
+					return nil, model.Fail(model.CodeNotKnownYet,
 						"the state of job %s is not known yet: its owner has been unreachable for %s",
 						g.q.ID, outOfReachWait)
 				}

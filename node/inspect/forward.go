@@ -7,7 +7,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -35,7 +35,7 @@ func (in *Inspector) askKeeper(ctx context.Context, a *Asker, q *ipc.Query) (ans
 }
 
 // keeperOf finds the peer that has a job in its archive.
-func (in *Inspector) keeperOf(ctx context.Context, id raygo.JobID) (keeper string) {
+func (in *Inspector) keeperOf(ctx context.Context, id model.JobID) (keeper string) {
 	q := &ipc.Query{Op: ipc.QueryJobs, Filters: []string{"job_id=" + id.String()}}
 	g := &gathering{in: in, peers: in.cfg.Peers.Linked(), q: q, op: wire.OpLook}
 	runs := false
@@ -66,11 +66,11 @@ func (in *Inspector) askThrough(ctx context.Context, a *Asker, q *ipc.Query, pee
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	err := error(raygo.Fail(raygo.CodeRefused, "no peer of the cluster is connected"))
+	err := error(model.Fail(model.CodeRefused, "no peer of the cluster is connected"))
 	for _, p := range peers {
 		var last []byte
 		last, err = in.forward(ctx, a, p, wire.OpQueryAll, q)
-		var refused *raygo.Failure
+		var refused *model.Failure
 		if err == nil {
 			return cbor.RawMessage(last), nil
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -152,7 +152,7 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 		return nil
 	})
 	for _, peer := range peers {
-		f, refused := errors.AsType[*raygo.Failure](errs[peer])
+		f, refused := errors.AsType[*model.Failure](errs[peer])
 		switch {
 		case errs[peer] == nil:
 			g.asked.Answered++
@@ -161,7 +161,7 @@ func each[T any](ctx context.Context, g *gathering, wait time.Duration, add func
 		case refused:
 			g.asked.Answered++
 			// Prefer the error of a peer that knows the job.
-			if g.err == nil || f.Code == raygo.CodeNotYours || f.Code == raygo.CodeNotKnownYet {
+			if g.err == nil || f.Code == model.CodeNotYours || f.Code == model.CodeNotKnownYet {
 				g.err = f
 			}
 		default:

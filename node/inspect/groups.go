@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -54,7 +54,7 @@ func schedulingState(g *msg.Group) string {
 }
 
 // groupAsked is the one group that a question's filters allow; zero if they allow several.
-func groupAsked(q *ipc.Query) raygo.TaskID { return idAsked(q, "placement_group_id") }
+func groupAsked(q *ipc.Query) model.TaskID { return idAsked(q, "placement_group_id") }
 
 // groupRows lists the placement groups of this peer's jobs.
 func (in *Inspector) groupRows(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.GroupRow], error) {
@@ -117,7 +117,7 @@ func (in *Inspector) withBundles(q *ipc.Query, rows []ipc.NodeRow) []ipc.NodeRow
 	in.state.Lock()
 	held := in.core.Bundles()
 	in.state.Unlock()
-	for _, b := range held[:min(len(held), raygo.MaxBundles)] { // the row has to fit a frame
+	for _, b := range held[:min(len(held), model.MaxBundles)] { // the row has to fit a frame
 		rows[0].Bundles = append(rows[0].Bundles,
 			ipc.HeldBundle{GroupID: b.Group.String(), Index: b.Index, Total: b.Total, Free: b.Free})
 	}

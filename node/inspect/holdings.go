@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
@@ -37,8 +37,8 @@ func (in *Inspector) newPoll() *poll {
 
 // findWaiting returns the jobs that really stand still. It asks ever more peers, and leaves out a job
 // as soon as one works for it. So a job whose tasks simply run long costs one question.
-func (p *poll) findWaiting(ctx context.Context, stalls map[raygo.JobID]*stall) map[raygo.JobID]bool {
-	waiting := map[raygo.JobID]bool{}
+func (p *poll) findWaiting(ctx context.Context, stalls map[model.JobID]*stall) map[model.JobID]bool {
+	waiting := map[model.JobID]bool{}
 	for id := range stalls {
 		waiting[id] = true
 	}
@@ -50,7 +50,7 @@ func (p *poll) findWaiting(ctx context.Context, stalls map[raygo.JobID]*stall) m
 			peers = append(peers, choose(stalls[id])...)
 		}
 		p.ask(ctx, peers)
-		maps.DeleteFunc(waiting, func(id raygo.JobID, _ bool) bool { return p.mayWork(id.String(), stalls[id]) })
+		maps.DeleteFunc(waiting, func(id model.JobID, _ bool) bool { return p.mayWork(id.String(), stalls[id]) })
 	}
 	return waiting
 }
@@ -103,7 +103,7 @@ func (p *poll) sampleFor(s *stall) []string {
 func isLargeEnough(o *msg.PeerUp, needs map[string]float64) bool {
 	for name, amount := range needs {
 		total := o.Totals[name].Float()
-		if name == raygo.Memory {
+		if name == model.Memory {
 			total = float64(o.Totals[name])
 		}
 		if total < amount {
@@ -141,7 +141,7 @@ func (p *poll) pause() time.Duration { return time.Duration(len(p.asked)-maxSurv
 func (in *Inspector) holdings() *accounting.Holdings {
 	in.state.Lock()
 	defer in.state.Unlock()
-	byJob := map[raygo.JobID]*accounting.Holding{}
+	byJob := map[model.JobID]*accounting.Holding{}
 	for id := range in.state.Jobs() {
 		row := in.state.BareRow(id)
 		h := &accounting.Holding{

@@ -25,8 +25,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/hostnames"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/archive"
 	"github.com/raygo/raygo/node/history"
@@ -51,9 +51,9 @@ type State interface {
 	// Worker returns a living worker.
 	Worker(msg.WorkerID) (Worker, bool)
 	// Jobs returns a new map of the jobs that run here: true for those that this peer owns.
-	Jobs() map[raygo.JobID]bool
+	Jobs() map[model.JobID]bool
 	// Owner returns the peer that owns a job, which is "" for this one. It reports false unless the job runs here.
-	Owner(raygo.JobID) (string, bool)
+	Owner(model.JobID) (string, bool)
 	// JobRow describes a job if this peer owns it.
 	JobRow(*sched.JobView) (ipc.JobRow, bool)
 	// Linked returns a new set of the peers that the core has a link to.
@@ -61,9 +61,9 @@ type State interface {
 	// Offers says what those of them have that are no clients.
 	Offers() []msg.PeerUp
 	// BareRow describes one of the Jobs, without its counts.
-	BareRow(raygo.JobID) ipc.JobRow
+	BareRow(model.JobID) ipc.JobRow
 	// Warn shows a warning to a job's drivers.
-	Warn(job raygo.JobID, text string)
+	Warn(job model.JobID, text string)
 }
 
 // Worker is what a peer knows of a worker process and its core does not.
@@ -161,7 +161,7 @@ type Inspector struct {
 
 	// watched has the jobs that this peer owns or has owned, until their accounts are closed. The lock of state guards
 	// it. sampled wakes watchJobs.
-	watched map[raygo.JobID]*watchedJob
+	watched map[model.JobID]*watchedJob
 	sampled chan struct{}
 
 	meter workerMeter
@@ -178,7 +178,7 @@ type Inspector struct {
 	archiver *history.Archiver // nil without an archive
 	// written has the version of each living actor and group that the archive was last given. Only the archiver's
 	// goroutine uses it.
-	written  map[raygo.TaskID]version
+	written  map[model.TaskID]version
 	lookback lookback
 	// archived says that the Inspector knows one archived job and nothing else: see openArchived.
 	archived bool
@@ -191,7 +191,7 @@ func New(cfg Config) (in *Inspector, err error) {
 	in = &Inspector{
 		cfg: cfg, log: cfg.Logger, id: cfg.Self, born: cfg.Started, state: cfg.State, core: cfg.Core, book: cfg.Book,
 		lists: make(lists, maxLists), parts: make(lists, maxLists), censuses: newCensuses(),
-		watched: map[raygo.JobID]*watchedJob{}, sampled: make(chan struct{}, 1),
+		watched: map[model.JobID]*watchedJob{}, sampled: make(chan struct{}, 1),
 	}
 	for job, identity := range cfg.Output.Earlier() {
 		in.book.Belongs(job, identity)
@@ -229,7 +229,7 @@ func (in *Inspector) Run(ctx context.Context) error {
 }
 
 // Answer answers a question. It gives the last part to last, and those before it to a.Part. A long
-// answer waits for its turn, and fails with raygo.CodeQueueFull after ten seconds without one.
+// answer waits for its turn, and fails with model.CodeQueueFull after ten seconds without one.
 func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last func(body []byte) error) error {
 	if q.Op == ipc.QueryHosts {
 		return last(ipc.Marshal(in.hosts()))
@@ -261,7 +261,7 @@ func (in *Inspector) Answer(ctx context.Context, a *Asker, q *ipc.Query, last fu
 type Asker struct {
 	Caller access.Caller // on whose behalf it asks
 	// TaskOf is the job of the task that asks, or zero. A task has no Caller, and may look into its own job only.
-	TaskOf raygo.JobID
+	TaskOf model.JobID
 	// Wide asks for what the whole cluster knows, not only this peer.
 	Wide bool
 	// Governs lets it decide who is a member. Commands of this machine's user may; tasks and other

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -28,20 +28,20 @@ func isList(op string) bool {
 }
 
 // enter waits for a place in the asker's own semaphore, and then in l. leave gives both back.
-func (l lists) enter(ctx context.Context, own chan struct{}) *raygo.Failure {
+func (l lists) enter(ctx context.Context, own chan struct{}) *model.Failure {
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
 	select {
 	case own <- struct{}{}:
 	case <-ctx.Done():
-		return raygo.Fail(raygo.CodeQueueFull, "the previous list is still unread after %s", listWait)
+		return model.Fail(model.CodeQueueFull, "the previous list is still unread after %s", listWait)
 	}
 	select {
 	case l <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		<-own
-		return raygo.Fail(raygo.CodeQueueFull,
+		return model.Fail(model.CodeQueueFull,
 			"%d lists are in progress, which is the limit, and none was read within %s",
 			maxLists, listWait)
 	}

@@ -3,7 +3,7 @@ package inspect
 import (
 	"cmp"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -11,13 +11,13 @@ import (
 // peer does not own get no row.
 func (in *Inspector) locations(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
 	if most := min(cmp.Or(q.Limit, defaultRows), rowsPerAnswer); len(q.Filters) > most {
-		return nil, raygo.Fail(raygo.CodeRefused, "%d objects are asked for; the limit is %d", len(q.Filters), most)
+		return nil, model.Fail(model.CodeRefused, "%d objects are asked for; the limit is %d", len(q.Filters), most)
 	}
-	ids := make([]raygo.ObjectID, len(q.Filters))
+	ids := make([]model.ObjectID, len(q.Filters))
 	for i, text := range q.Filters {
-		id, err := raygo.ParseObjectID(text)
+		id, err := model.ParseObjectID(text)
 		if err != nil {
-			return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+			return nil, model.Fail(model.CodeRefused, "%v", err)
 		}
 		ids[i] = id
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -41,7 +41,7 @@ func (in *Inspector) answerLogs(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		}
 		if live && !full {
 			if !beat.Sleep(ctx, followEvery) {
-				return nil, raygo.Fail(raygo.CodePeerDied, "the peer is stopping")
+				return nil, model.Fail(model.CodePeerDied, "the peer is stopping")
 			}
 		}
 		switch {
@@ -88,24 +88,24 @@ func (a *Asker) logs(c *ipc.LogChunk) {
 
 // whoseLog resolves an ID to a job or a task. It also searches the output files, because the book
 // does not list ended jobs of other owners.
-func (in *Inspector) whoseLog(id string) (raygo.JobID, raygo.TaskID, error) {
+func (in *Inspector) whoseLog(id string) (model.JobID, model.TaskID, error) {
 	job, _, err := in.FindJob(id)
 	if err != nil {
 		job, err = resolveJob(id, in.cfg.Output.Jobs())
 	}
 	if err == nil {
-		return job, raygo.TaskID{}, nil
+		return job, model.TaskID{}, nil
 	}
 	task, err := in.FindTask(id)
 	if err != nil {
-		return raygo.JobID{}, raygo.TaskID{}, raygo.Fail(raygo.CodeRefused, "there is no task or job %s here", id)
+		return model.JobID{}, model.TaskID{}, model.Fail(model.CodeRefused, "there is no task or job %s here", id)
 	}
 	return task.Job(), task, nil
 }
 
 // logSource returns a reader of a task's output, or the job's if task is zero. running reports
 // whether more may come.
-func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.Reader, running func() bool) {
+func (in *Inspector) logSource(job model.JobID, task model.TaskID) (log *output.Reader, running func() bool) {
 	if task.IsZero() {
 		return in.cfg.Output.OfJob(job), func() bool { return in.runs(job) }
 	}
@@ -118,7 +118,7 @@ func (in *Inspector) logSource(job raygo.JobID, task raygo.TaskID) (log *output.
 }
 
 // ranElsewhere lists the other peers that ran attempts of a task, or of the job if task is zero.
-func (in *Inspector) ranElsewhere(job raygo.JobID, task raygo.TaskID) []string {
+func (in *Inspector) ranElsewhere(job model.JobID, task model.TaskID) []string {
 	peers := map[string]bool{}
 	in.state.Lock()
 	in.core.Tasks(func(v *sched.TaskView) bool {

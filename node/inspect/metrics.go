@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -23,7 +23,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 		}
 		return all[name]
 	}
-	var states [raygo.Finished]int
+	var states [model.Finished]int
 	in.state.Lock()
 	for _, c := range in.core.Census(time.Now()) {
 		for state, k := range c.States {
@@ -36,7 +36,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 		f := of(cmp.Or(cl.Def.Options.Name, cl.Def.Function))
 		f.job = cl.Job
 		for state, k := range c.States {
-			if raygo.TaskState(state) < raygo.Running {
+			if model.TaskState(state) < model.Running {
 				f.waiting += k
 			} else {
 				f.running += k
@@ -49,9 +49,9 @@ func (in *Inspector) metrics(s scrape.Sink) {
 	s.Gauge("jobs_waiting", "Jobs of this peer that wait for resources, and have nothing that runs.",
 		float64(jobs.WaitingJobs))
 	in.book.Accounts.Scrape(s)
-	jobsOf := map[string][]raygo.JobID{}
+	jobsOf := map[string][]model.JobID{}
 	totals := in.book.Tallies(func(t *history.Tally) {
-		if t.Peer == "" && t.IsOf(raygo.JobID{}) {
+		if t.Peer == "" && t.IsOf(model.JobID{}) {
 			of(t.Function).addEnded(&functionCount{
 				finished: t.Attempts() - t.FailedAttempts(), failed: t.FailedAttempts(),
 				run: *timesOf(&t.Run), wait: *timesOf(&t.Wait),
@@ -61,9 +61,9 @@ func (in *Inspector) metrics(s scrape.Sink) {
 		}
 	})
 	for name, jobs := range jobsOf {
-		running := slices.DeleteFunc(jobs, func(id raygo.JobID) bool { return !in.book.Runs(id) })
+		running := slices.DeleteFunc(jobs, func(id model.JobID) bool { return !in.book.Runs(id) })
 		if len(running) > 0 {
-			all[name].job = slices.MinFunc(running, func(a, b raygo.JobID) int { return slices.Compare(a[:], b[:]) })
+			all[name].job = slices.MinFunc(running, func(a, b model.JobID) int { return slices.Compare(a[:], b[:]) })
 		}
 	}
 	s.Counter("task_events_dropped_total",
@@ -72,7 +72,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 
 	for state, k := range states {
 		s.Gauge("tasks", "Unfinished tasks at this peer, by state.", float64(k),
-			"state", raygo.TaskState(state).String())
+			"state", model.TaskState(state).String())
 	}
 	for name, f := range in.names.series(all) {
 		const unfinished = "Unfinished tasks at this peer, by function."
@@ -84,7 +84,7 @@ func (in *Inspector) metrics(s scrape.Sink) {
 		f.run.scrape(s, "task_run_seconds", "How long attempts ran here.", "function", name)
 		f.wait.scrape(s, "task_wait_seconds", "Time from call to start, for tasks that started here.", "function", name)
 	}
-	for code := raygo.CodeApp; code.Known(); code++ {
+	for code := model.CodeApp; code.Known(); code++ {
 		s.Counter("task_failures_total", "Failed task attempts, by error. Attempts lost with a dead peer are counted "+
 			"by the job's owner.", float64(totals.FailedBy[code]), "error", code.String())
 	}

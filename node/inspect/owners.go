@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -16,7 +16,7 @@ import (
 // know more, all are asked after all.
 
 // ownerOf returns the owner of a job, or "" if the question is to go to all peers.
-func (g *gathering) ownerOf(job raygo.JobID) string {
+func (g *gathering) ownerOf(job model.JobID) string {
 	if job.IsZero() || !g.in.cfg.Peers.IsLarge() {
 		return ""
 	}
@@ -24,7 +24,7 @@ func (g *gathering) ownerOf(job raygo.JobID) string {
 }
 
 // ownerOf returns the owner of a job that is open at this peer, and "" for any other.
-func (in *Inspector) ownerOf(job raygo.JobID) string {
+func (in *Inspector) ownerOf(job model.JobID) string {
 	in.state.Lock()
 	defer in.state.Unlock()
 	owner, runs := in.state.Owner(job)
@@ -73,7 +73,7 @@ func rowsAmong[R any](
 
 // rowsOfOwner joins the rows of this peer and a job's owner. It returns nil if that is not known or does not answer.
 func rowsOfOwner[R any](
-	ctx context.Context, g *gathering, a *Asker, q *ipc.Query, merge func([]R) []R, job raygo.JobID,
+	ctx context.Context, g *gathering, a *Asker, q *ipc.Query, merge func([]R) []R, job model.JobID,
 ) (rows *ipc.Rows[R], owner string) {
 	owner = g.ownerOf(job)
 	if owner == "" {
@@ -88,7 +88,7 @@ func rowsOfOwner[R any](
 
 // stillOwns checks that a job has not left the peer that has answered. A former owner knows no living actor and no
 // object, and the asker would take that for their end.
-func (g *gathering) stillOwns(ctx context.Context, a *Asker, owner string, job raygo.JobID) bool {
+func (g *gathering) stillOwns(ctx context.Context, a *Asker, owner string, job model.JobID) bool {
 	if owner == g.in.id {
 		return g.ownerOf(job) == owner
 	}
@@ -107,7 +107,7 @@ func runsAt(jobs *ipc.Rows[ipc.JobRow], peer string) bool {
 
 // runningJob answers a question for one job with its owner's row, which wins over all others. It may return nil.
 func (g *gathering) runningJob(ctx context.Context, a *Asker) *ipc.Rows[ipc.JobRow] {
-	job, _ := raygo.ParseJobID(valueAsked(g.q, "job_id")) // zero if it is malformed
+	job, _ := model.ParseJobID(valueAsked(g.q, "job_id")) // zero if it is malformed
 	owner := g.ownerOf(job)
 	if owner == "" {
 		return nil
@@ -128,11 +128,11 @@ func (g *gathering) locations(ctx context.Context, a *Asker) (*ipc.Rows[ipc.Obje
 }
 
 // jobOfAll is the one job that all these objects are of, or zero.
-func jobOfAll(objects []string) (job raygo.JobID) {
+func jobOfAll(objects []string) (job model.JobID) {
 	for i, text := range objects {
-		id, err := raygo.ParseObjectID(text)
+		id, err := model.ParseObjectID(text)
 		if err != nil || i > 0 && id.Job() != job {
-			return raygo.JobID{}
+			return model.JobID{}
 		}
 		job = id.Job()
 	}
@@ -160,7 +160,7 @@ func (g *gathering) actors(ctx context.Context, a *Asker) (*ipc.Rows[ipc.ActorRo
 
 // task lists the attempts of one task.
 func (g *gathering) task(ctx context.Context, a *Asker) (*ipc.Rows[ipc.TaskRow], error) {
-	id, _ := raygo.ParseTaskID(g.q.ID) // zero for the beginning of an ID
+	id, _ := model.ParseTaskID(g.q.ID) // zero for the beginning of an ID
 	rows, owner := rowsOfOwner(ctx, g, a, g.q, mergeTasks, id.Job())
 	if rows != nil && hasEveryAttempt(rows) {
 		named := []string{owner}
@@ -188,7 +188,7 @@ func hasEveryAttempt(task *ipc.Rows[ipc.TaskRow]) bool {
 // other question.
 func (g *gathering) runningCalls(ctx context.Context, a *Asker) *gathering {
 	actor := idAsked(g.q, "actor_id")
-	if !strings.HasPrefix(valueAsked(g.q, "state"), raygo.Running.String()) {
+	if !strings.HasPrefix(valueAsked(g.q, "state"), model.Running.String()) {
 		return nil
 	}
 	q := &ipc.Query{Op: ipc.QueryActors, Filters: []string{"actor_id=" + actor.String()}}

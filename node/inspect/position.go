@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -26,7 +26,7 @@ type order struct {
 // orderOf returns the order that a question asks for.
 func orderOf(q *ipc.Query) (order, error) {
 	if q.Sort != "" && q.Sort != ipc.SortByDuration {
-		return order{}, raygo.Fail(raygo.CodeRefused, "sort %q: tasks can only be sorted by %s", q.Sort,
+		return order{}, model.Fail(model.CodeRefused, "sort %q: tasks can only be sorted by %s", q.Sort,
 			ipc.SortByDuration)
 	}
 	return order{byDuration: q.Sort != "", now: cmp.Or(q.To, time.Now()).UnixNano()}, nil
@@ -35,7 +35,7 @@ func orderOf(q *ipc.Query) (order, error) {
 // position is an attempt's place in a list. The greatest comes first.
 type position struct {
 	at      int64 // the time of submission in Unix nanoseconds, or the duration
-	task    raygo.TaskID
+	task    model.TaskID
 	attempt uint32
 }
 
@@ -48,7 +48,7 @@ func (o order) of(r *history.Attempt) position {
 }
 
 func (o order) ofRow(r *ipc.TaskRow) position {
-	task, _ := raygo.ParseTaskID(r.TaskID) // a malformed ID counts as zero
+	task, _ := model.ParseTaskID(r.TaskID) // a malformed ID counts as zero
 	return o.of(&history.Attempt{
 		Task: task, Number: uint32(r.Attempt), Created: history.Nanos(r.Created), Started: history.Nanos(r.Started),
 		Ended: history.Nanos(r.Ended),
@@ -98,11 +98,11 @@ func parsePage(s string) (*position, error) {
 	}
 	parts := append(strings.Split(s, "-"), "", "")
 	at, err1 := strconv.ParseInt(parts[0], 10, 64)
-	task, err2 := raygo.ParseTaskID(parts[1])
+	task, err2 := model.ParseTaskID(parts[1])
 	attempt, err3 := strconv.ParseUint(parts[2], 10, 32)
 	p := &position{at: at, task: task, attempt: uint32(attempt)}
 	if errors.Join(err1, err2, err3) != nil || p.page() != s {
-		return nil, raygo.Fail(raygo.CodeRefused, "page %q: not valid; use the one at the end of the previous list", s)
+		return nil, model.Fail(model.CodeRefused, "page %q: not valid; use the one at the end of the previous list", s)
 	}
 	return p, nil
 }

@@ -4,17 +4,17 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Who pages through a list while tasks begin and end sees each once, and in order.
 func TestPagesWhileTasksGoOn(t *testing.T) {
-	r, job := rand.New(rand.NewPCG(1, 2)), raygo.NewJobID()
+	r, job := rand.New(rand.NewPCG(1, 2)), model.NewJobID()
 	tasks := make([]history.Attempt, 1000)
 	for i := range tasks {
-		tasks[i] = history.Attempt{Task: raygo.NewTaskID(job, 1, uint32(i)), Created: int64(i + 1)}
+		tasks[i] = history.Attempt{Task: model.NewTaskID(job, 1, uint32(i)), Created: int64(i + 1)}
 	}
 	now, next := int64(10_000), 0 // the first so many have begun
 	goOn := func(n int) {
@@ -31,7 +31,7 @@ func TestPagesWhileTasksGoOn(t *testing.T) {
 	}
 	goOn(400)
 	had, page, pages := len(tasks), "", 0
-	seen := map[raygo.TaskID]int{}
+	seen := map[model.TaskID]int{}
 	for last := (*position)(nil); ; pages++ {
 		after, err := parsePage(page)
 		if err != nil {
@@ -72,7 +72,7 @@ func TestPagesWhileTasksGoOn(t *testing.T) {
 }
 
 func TestPagesThatAreNone(t *testing.T) {
-	good := position{at: 5, task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), attempt: 3}
+	good := position{at: 5, task: model.NewTaskID(model.NewJobID(), 1, 1), attempt: 3}
 	if p, err := parsePage(good.page()); err != nil || *p != good {
 		t.Errorf("%+v came back as %+v, %v", good, p, err)
 	}
@@ -85,12 +85,12 @@ func TestPagesThatAreNone(t *testing.T) {
 
 // What can be told without a row is told as it would be with one.
 func TestConditionsWithoutARow(t *testing.T) {
-	peer, job := "elsewhere", raygo.NewJobID()
-	task := raygo.NewTaskID(job, 1, 1)
+	peer, job := "elsewhere", model.NewJobID()
+	task := model.NewTaskID(job, 1, 1)
 	records := []history.Attempt{
-		{Task: task, Function: "f", State: raygo.Running, PID: 7},
-		{Task: task, Parent: task, Function: "g", State: raygo.Finished, Peer: &peer, Started: 1, Ended: 2},
-		{Task: raygo.NewTaskID(raygo.NewJobID(), 1, 1), Function: "f", State: raygo.Failed, Ended: 2, Retried: true},
+		{Task: task, Function: "f", State: model.Running, PID: 7},
+		{Task: task, Parent: task, Function: "g", State: model.Finished, Peer: &peer, Started: 1, Ended: 2},
+		{Task: model.NewTaskID(model.NewJobID(), 1, 1), Function: "f", State: model.Failed, Ended: 2, Retried: true},
 	}
 	for _, column := range []string{
 		"func_name", "state", "error_type", "peer_id", "job_id", "parent_task_id", "worker_pid", "attempt", "depth",

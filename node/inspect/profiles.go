@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -20,7 +20,7 @@ type profileRows = ipc.Rows[ipc.ProfileRow]
 // profilesHere answers ipc.QueryProfile. A job's idle workers are included, since they may get a task at any moment.
 func (in *Inspector) profilesHere(ctx context.Context, a *Asker, q *ipc.Query) (*profileRows, error) {
 	if q.ID == "" || q.Seconds < 1 || q.Seconds > ipc.MaxProfileSeconds {
-		return nil, raygo.Fail(raygo.CodeRefused, "a profile needs an ID, and 1 to %d seconds", ipc.MaxProfileSeconds)
+		return nil, model.Fail(model.CodeRefused, "a profile needs an ID, and 1 to %d seconds", ipc.MaxProfileSeconds)
 	}
 	workers := slices.DeleteFunc(in.probedWorkers(), func(w probed) bool {
 		return w.row.JobID != q.ID && !isAsked(&w.row, q.ID)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/machine"
 	"github.com/raygo/raygo/objects"
@@ -126,12 +126,12 @@ func (in *Inspector) askHere(ctx context.Context, a *Asker, q *ipc.Query) (any, 
 }
 
 // FindTask resolves a task's ID or a unique beginning of one.
-func (in *Inspector) FindTask(prefix string) (raygo.TaskID, error) {
-	if id, err := raygo.ParseTaskID(prefix); err == nil {
+func (in *Inspector) FindTask(prefix string) (model.TaskID, error) {
+	if id, err := model.ParseTaskID(prefix); err == nil {
 		return id, nil
 	}
 	var ids []string
-	match := func(id raygo.TaskID) {
+	match := func(id model.TaskID) {
 		if s := id.String(); strings.HasPrefix(s, prefix) {
 			ids = append(ids, s)
 		}
@@ -143,9 +143,9 @@ func (in *Inspector) FindTask(prefix string) (raygo.TaskID, error) {
 	}
 	s, err := Resolve("task", prefix, ids)
 	if err != nil {
-		return raygo.TaskID{}, err
+		return model.TaskID{}, err
 	}
-	return raygo.ParseTaskID(s)
+	return model.ParseTaskID(s)
 }
 
 // taskAttempts lists every attempt of one task.
@@ -173,11 +173,11 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 	in.state.Unlock()
 	rows.Total = len(rows.Rows)
 	if rows.Total == 0 && in.book.Dropped(id.Job()).Attempts > 0 {
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"there is no task %s here: it may be among the older attempts of its job that were dropped", q.ID)
 	}
 	if rows.Total == 0 {
-		return nil, raygo.Fail(raygo.CodeRefused, "there is no task %s here, or its events are turned off", q.ID)
+		return nil, model.Fail(model.CodeRefused, "there is no task %s here, or its events are turned off", q.ID)
 	}
 	redact := in.redactTasks(a)
 	for i := range rows.Rows {
@@ -188,7 +188,7 @@ func (in *Inspector) taskAttempts(a *Asker, q *ipc.Query) (*ipc.Rows[ipc.TaskRow
 
 // oneObject shows an object with its CID, which may have to be computed.
 func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.Rows[ipc.ObjectRow], error) {
-	id, err := raygo.ParseObjectID(q.ID)
+	id, err := model.ParseObjectID(q.ID)
 	if err != nil {
 		var ids []string
 		in.state.Lock()
@@ -198,14 +198,14 @@ func (in *Inspector) oneObject(ctx context.Context, a *Asker, q *ipc.Query) (*ip
 		if err != nil {
 			return nil, err
 		}
-		id, _ = raygo.ParseObjectID(full)
+		id, _ = model.ParseObjectID(full)
 	}
 	in.state.Lock()
 	v, ok := in.core.Object(id)
 	row := in.objectKnown(id, nil)
 	in.state.Unlock()
 	if !ok {
-		return nil, raygo.Fail(raygo.CodeObjectFreed,
+		return nil, model.Fail(model.CodeObjectFreed,
 			"there is no object %s here: it was released, or its job has ended", q.ID)
 	}
 	switch v.Value.Kind {
@@ -246,7 +246,7 @@ func (in *Inspector) memory(ctx context.Context, a *Asker, q *ipc.Query) (*ipc.M
 func workerName(id msg.WorkerID) string { return fmt.Sprintf("w%d", id) }
 
 // FindJob resolves a job's ID or a unique prefix of one, and reports whether the job still runs.
-func (in *Inspector) FindJob(prefix string) (id raygo.JobID, running bool, err error) {
+func (in *Inspector) FindJob(prefix string) (id model.JobID, running bool, err error) {
 	in.state.Lock()
 	live := in.state.Jobs()
 	in.state.Unlock()
@@ -262,10 +262,10 @@ func (in *Inspector) FindJob(prefix string) (id raygo.JobID, running bool, err e
 	return id, running, err
 }
 
-func resolveJob(prefix string, ids []string) (raygo.JobID, error) {
+func resolveJob(prefix string, ids []string) (model.JobID, error) {
 	id, err := Resolve("job", prefix, ids)
 	if err != nil {
-		return raygo.JobID{}, err
+		return model.JobID{}, err
 	}
-	return raygo.ParseJobID(id)
+	return model.ParseJobID(id)
 }

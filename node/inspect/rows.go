@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -20,9 +20,9 @@ func (in *Inspector) objectRows(ctx context.Context, a *Asker, q *ipc.Query) (*i
 		return nil, err
 	}
 	f.redact = in.redactObjects(a)
-	var job raygo.JobID // tested without building a row, which takes a hundred times as long
+	var job model.JobID // tested without building a row, which takes a hundred times as long
 	f.conditions = slices.DeleteFunc(f.conditions, func(c condition) bool {
-		id, err := raygo.ParseJobID(c.value)
+		id, err := model.ParseJobID(c.value)
 		if c.column != "job_id" || c.not || err != nil || id.IsZero() || !job.IsZero() {
 			return false
 		}

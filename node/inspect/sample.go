@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sched/executor"
@@ -24,13 +24,13 @@ const (
 
 // keepAccounts samples the jobs at this peer until ctx ends. It sleeps while there are none.
 func (in *Inspector) keepAccounts(ctx context.Context) {
-	firstSeen := map[raygo.JobID]time.Time{}
+	firstSeen := map[model.JobID]time.Time{}
 	for {
 		samples, took := in.sample()
 		in.activities.look()
 		now, gap := time.Now(), maxSampleGap
 		before := firstSeen
-		firstSeen = make(map[raygo.JobID]time.Time, len(samples))
+		firstSeen = make(map[model.JobID]time.Time, len(samples))
 		for id := range samples {
 			firstSeen[id] = cmp.Or(before[id], now)
 			gap = min(gap, now.Sub(firstSeen[id])/samplesPerAge)
@@ -53,10 +53,10 @@ func (in *Inspector) keepAccounts(ctx context.Context) {
 }
 
 // sample records what each job does here now. It returns how long that held the loop.
-func (in *Inspector) sample() (map[raygo.JobID]*accounting.Sample, time.Duration) {
+func (in *Inspector) sample() (map[model.JobID]*accounting.Sample, time.Duration) {
 	in.state.Lock()
 	defer in.state.Unlock()
-	now, samples := time.Now(), map[raygo.JobID]*accounting.Sample{}
+	now, samples := time.Now(), map[model.JobID]*accounting.Sample{}
 	stalled := in.cfg.Store.Stalled()
 	for id := range in.state.Jobs() {
 		s := &accounting.Sample{Functions: map[accounting.Blame]float64{}}
@@ -122,7 +122,7 @@ func addUse(s *accounting.Sample, u *executor.Use, now time.Time) {
 }
 
 // sampleOwned adds what only a job's owner sees. The loop is held.
-func (in *Inspector) sampleOwned(samples map[raygo.JobID]*accounting.Sample, now time.Time) {
+func (in *Inspector) sampleOwned(samples map[model.JobID]*accounting.Sample, now time.Time) {
 	var total map[string]float64
 	for id, s := range samples {
 		activity, owned := in.core.Activity(id)
@@ -132,13 +132,13 @@ func (in *Inspector) sampleOwned(samples map[raygo.JobID]*accounting.Sample, now
 		if total == nil {
 			total, _ = in.core.Capacity()
 			for _, p := range in.state.Offers() {
-				total[raygo.CPU] += p.Totals[raygo.CPU].Float()
-				total[raygo.GPU] += p.Totals[raygo.GPU].Float()
+				total[model.CPU] += p.Totals[model.CPU].Float()
+				total[model.GPU] += p.Totals[model.GPU].Float()
 			}
 		}
 		v := &s.Values
 		v[accounting.Owned], v[accounting.UnfinishedTasks] = 1, float64(activity.Unfinished)
-		v[accounting.ClusterCPUs], v[accounting.ClusterGPUs] = total[raygo.CPU], total[raygo.GPU]
+		v[accounting.ClusterCPUs], v[accounting.ClusterGPUs] = total[model.CPU], total[model.GPU]
 		v[accounting.OneTask], v[accounting.NoTask] = oneIf(activity.Unfinished == 1), oneIf(activity.Unfinished == 0)
 		s.Restarts = activity.Restarts
 		switch {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -59,7 +59,7 @@ type functionCount struct {
 	finished, failed int
 	run, wait        times
 	// job is a running job that has called the function, or zero.
-	job raygo.JobID
+	job model.JobID
 }
 
 func (c *functionCount) addEnded(other *functionCount, sign int) {
@@ -87,7 +87,7 @@ func (f *functionNames) series(all map[string]*functionCount) map[string]*functi
 		}
 		return all[name] == nil
 	})
-	refused := map[raygo.JobID]bool{}
+	refused := map[model.JobID]bool{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		job := all[name].job
 		isReserved := history.IsOthers(name) || name == scrape.Other
@@ -141,8 +141,8 @@ func (f *functionNames) admit(name string, all map[string]*functionCount) bool {
 // firstToGo returns the index of the name that gives way to one of a job, or -1. That is a name which is no longer in
 // use, or else one of the job that has most, or else an idle one of the same job. The jobs that have just ended
 // count as one.
-func (f *functionNames) firstToGo(job raygo.JobID, all map[string]*functionCount) int {
-	names := map[raygo.JobID]int{}
+func (f *functionNames) firstToGo(job model.JobID, all map[string]*functionCount) int {
+	names := map[model.JobID]int{}
 	most, last := 0, -1
 	for i, name := range f.known {
 		c := all[name]

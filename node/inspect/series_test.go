@@ -5,21 +5,21 @@ import (
 	"maps"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestANewFunctionGetsASeriesAndTheRestDoesNotJump(t *testing.T) {
-	for name, sweep := range map[string]raygo.JobID{"has ended": {}, "runs": raygo.NewJobID()} {
+	for name, sweep := range map[string]model.JobID{"has ended": {}, "runs": model.NewJobID()} {
 		var names functionNames
-		all := map[string]*functionCount{"serve": {finished: 5, job: raygo.NewJobID()}}
+		all := map[string]*functionCount{"serve": {finished: 5, job: model.NewJobID()}}
 		names.series(maps.Clone(all))
 		for i := range 2 * maxFunctionNames {
 			all[fmt.Sprint("shard ", i)] = &functionCount{finished: 3, job: sweep}
 		}
 		before := names.series(maps.Clone(all))[scrape.Other].finished
-		all["embed"] = &functionCount{finished: 1, job: raygo.NewJobID()}
+		all["embed"] = &functionCount{finished: 1, job: model.NewJobID()}
 		for range 3 {
 			got := names.series(maps.Clone(all))
 			if got["embed"] == nil || got["serve"] == nil || len(got) != maxFunctionNames+1 {

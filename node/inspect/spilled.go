@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -23,7 +23,7 @@ type spilledCopies map[copyAt]bool
 
 type copyAt struct {
 	peer   string
-	object raygo.ObjectID
+	object model.ObjectID
 }
 
 // spilledElsewhere asks the peers that may hold objects of this peer's jobs which of them are on disk.
@@ -39,7 +39,7 @@ func (in *Inspector) spilledElsewhere(ctx context.Context) spilledCopies {
 	in.state.Unlock()
 	slices.Sort(peers)
 	spilled, q := spilledCopies{}, &ipc.Query{Op: querySpilled}
-	askOthers(ctx, in, slices.Compact(peers), q, nestedWait, func(peer string, ids *[]raygo.ObjectID) {
+	askOthers(ctx, in, slices.Compact(peers), q, nestedWait, func(peer string, ids *[]model.ObjectID) {
 		for _, id := range *ids {
 			if own[id.Job()] && len(spilled) < maxSpilledAll {
 				spilled[copyAt{peer, id}] = true

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -20,7 +20,7 @@ const maxStackBytes = 4 << 20
 // probed is a worker, with the task that it runs.
 type probed struct {
 	row   ipc.StackRow
-	job   raygo.JobID
+	job   model.JobID
 	probe *probe.Worker
 }
 
@@ -138,9 +138,9 @@ func (g *gathering) stacks(ctx context.Context, a *Asker) *ipc.Rows[ipc.StackRow
 
 // debug takes a turn with a task's debugger. The peer that runs the task decides who may do so.
 func (in *Inspector) debug(ctx context.Context, a *Asker, q *ipc.Query) (any, error) {
-	task, err := raygo.ParseTaskID(q.ID)
+	task, err := model.ParseTaskID(q.ID)
 	if err != nil || q.Debug == nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "debugging needs a task's full ID and its peer")
+		return nil, model.Fail(model.CodeRefused, "debugging needs a task's full ID and its peer")
 	}
 	if q.Debug.Peer != in.id && a.Wide && in.cfg.Peers != nil {
 		ctx, cancel := context.WithTimeout(ctx, throughWait)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/accounting"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/executor"
@@ -68,14 +68,14 @@ func (s *stall) obstacle() string {
 	return why
 }
 
-func (s *stall) explain(id raygo.JobID, survey *accounting.Survey) *ipc.JobWait {
+func (s *stall) explain(id model.JobID, survey *accounting.Survey) *ipc.JobWait {
 	wait := &ipc.JobWait{Since: cmp.Or(s.lastWorked, s.since), Function: s.queued.Function, Needs: s.queued.Shape}
 	survey.Explain(id.String(), wait, s.obstacle())
 	return wait
 }
 
 // waitOf says why a job of this peer stands still, or returns nil. The loop is held.
-func (in *Inspector) waitOf(id raygo.JobID) *ipc.JobWait {
+func (in *Inspector) waitOf(id model.JobID) *ipc.JobWait {
 	activity, owned := in.core.Activity(id)
 	if !owned {
 		return nil
@@ -145,10 +145,10 @@ func (in *Inspector) explainStalls(ctx context.Context) {
 
 // dueStalls returns copies of the stalls to explain now. Those that were explained before come along
 // with any that is due, so that a long queue does not ask more often than one job.
-func (in *Inspector) dueStalls() map[raygo.JobID]*stall {
+func (in *Inspector) dueStalls() map[model.JobID]*stall {
 	in.state.Lock()
 	defer in.state.Unlock()
-	due, explained := map[raygo.JobID]*stall{}, map[raygo.JobID]*stall{}
+	due, explained := map[model.JobID]*stall{}, map[model.JobID]*stall{}
 	for id, w := range in.watched {
 		if owner, runs := in.state.Owner(id); !runs || owner != "" {
 			w.stall = nil
@@ -172,7 +172,7 @@ func (in *Inspector) dueStalls() map[raygo.JobID]*stall {
 
 // warnOfStall tells a job's drivers who holds what it waits for. The core reports work that fits no peer. The loop is
 // held.
-func (in *Inspector) warnOfStall(id raygo.JobID, w *watchedJob, now time.Time) {
+func (in *Inspector) warnOfStall(id model.JobID, w *watchedJob, now time.Time) {
 	s := w.stall
 	isNews := now.Sub(w.warned) >= warnGap || s.wait.Deadlock && !s.warnedOfDeadlock
 	if waited := now.Sub(s.wait.Since); waited >= warnAfter && isNews && len(s.wait.Holders) > 0 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -84,9 +84,9 @@ func (in *Inspector) summary(ctx context.Context, q *ipc.Query) (*ipc.Summary, e
 	return s.answer(), nil
 }
 
-func (in *Inspector) sumObjects(s *summing, job raygo.JobID, spilled spilledCopies) {
+func (in *Inspector) sumObjects(s *summing, job model.JobID, spilled spilledCopies) {
 	type kind struct {
-		job             raygo.JobID
+		job             model.JobID
 		function, state string
 	}
 	type sum struct {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -67,9 +67,9 @@ type taskList struct {
 	byOwner bool
 	away    map[string]bool // the other peers that are asked
 
-	task   raygo.TaskID // from a task_id filter, if any
-	parent raygo.TaskID // from a parent_task_id filter
-	job    raygo.JobID  // from a job_id filter
+	task   model.TaskID // from a task_id filter, if any
+	parent model.TaskID // from a parent_task_id filter
+	job    model.JobID  // from a job_id filter
 	listed int          // the job's ended attempts that the book still has
 
 	waits bool // some unplaced tasks may match
@@ -102,7 +102,7 @@ func (l *taskList) take(r *history.Attempt) (full bool) {
 
 // countEnded returns how many attempts the book ever got, and how many of them this peer reports
 // for the job. A zero job means all.
-func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, told int) {
+func (in *Inspector) countEnded(job model.JobID, away map[string]bool) (ever, told int) {
 	totals := in.book.Tallies(func(t *history.Tally) {
 		if !away[t.Keeper] && t.IsOf(job) {
 			told += t.Attempts()
@@ -112,7 +112,7 @@ func (in *Inspector) countEnded(job raygo.JobID, away map[string]bool) (ever, to
 }
 
 // forgotten counts the attempts that this peer would report, but has dropped.
-func (in *Inspector) forgotten(job raygo.JobID, away map[string]bool) int {
+func (in *Inspector) forgotten(job model.JobID, away map[string]bool) int {
 	ever, told := in.countEnded(job, away)
 	none := func(*history.Attempt) bool { return false }
 	l := &taskList{filter: &filter[ipc.TaskRow]{}, job: job, away: away, byGroup: true}
@@ -148,7 +148,7 @@ func (l *taskList) unfinished() {
 		}
 		for s, tasks := range k.Waiting {
 			r := history.Attempt{
-				Task: raygo.NewTaskID(cl.Job, 0, 0), Class: cl, Function: k.Function, State: raygo.TaskState(s),
+				Task: model.NewTaskID(cl.Job, 0, 0), Class: cl, Function: k.Function, State: model.TaskState(s),
 				Rerun: k.Rerun,
 			}
 			if tasks > 0 && l.admits(&r) {
@@ -286,7 +286,7 @@ func (in *Inspector) addReasons(rows []ipc.TaskRow, kept []picked) {
 			rows[i].Progress = in.book.Progress(kept[i].record.Task)
 			rows[i].Awaits = in.book.Awaits(kept[i].record.Task)
 		}
-		if kept[i].record.State < raygo.Running {
+		if kept[i].record.State < model.Running {
 			wait = append(wait, i)
 		}
 	}
@@ -324,11 +324,11 @@ func (l *taskList) plan(self string) {
 		switch { // a malformed ID is harmless: its test matches nothing
 		case c.not:
 		case c.column == "job_id":
-			l.job, _ = raygo.ParseJobID(c.value)
+			l.job, _ = model.ParseJobID(c.value)
 		case c.column == "task_id":
-			l.task, _ = raygo.ParseTaskID(c.value)
+			l.task, _ = model.ParseTaskID(c.value)
 		case c.column == "parent_task_id":
-			l.parent, _ = raygo.ParseTaskID(c.value)
+			l.parent, _ = model.ParseTaskID(c.value)
 		}
 		switch is := testOf(c, self); {
 		case is == nil:
@@ -360,18 +360,18 @@ func testOf(c condition, self string) func(*history.Attempt) bool {
 			return r.Peer == nil && self == c.value || r.Peer != nil && history.PeerID(*r.Peer) == c.value
 		}
 	case "job_id":
-		job, err := raygo.ParseJobID(c.value)
+		job, err := model.ParseJobID(c.value)
 		return func(r *history.Attempt) bool { return err == nil && r.Task.Job() == job }
 	case "task_id":
-		task, err := raygo.ParseTaskID(c.value)
+		task, err := model.ParseTaskID(c.value)
 		return func(r *history.Attempt) bool { return err == nil && r.Task == task }
 	case "actor_id":
-		actor, err := raygo.ParseTaskID(c.value)
+		actor, err := model.ParseTaskID(c.value)
 		return func(r *history.Attempt) bool { return (err == nil || c.value == "") && r.Actor == actor }
 	case "number":
 		return isNumber(c.value, func(r *history.Attempt) int { return int(r.Task.Seq()) })
 	case "parent_task_id":
-		parent, err := raygo.ParseTaskID(c.value)
+		parent, err := model.ParseTaskID(c.value)
 		return func(r *history.Attempt) bool { return (err == nil || c.value == "") && r.Parent == parent }
 	case "worker_pid":
 		return isNumber(c.value, func(r *history.Attempt) int { return int(r.PID) })

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/timeline"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -24,7 +24,7 @@ func (in *Inspector) answerTimeline(a *Asker, q *ipc.Query) (*ipc.Timeline, erro
 	if err != nil {
 		return nil, err
 	}
-	others := func(t raygo.TaskID) bool { return !job.IsZero() && t.Job() != job }
+	others := func(t model.TaskID) bool { return !job.IsZero() && t.Job() != job }
 	origin := in.born
 	if t, err := strconv.ParseInt(q.ID, 10, 64); err == nil {
 		origin = time.Unix(0, t)
@@ -93,7 +93,7 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 	for _, v := range in.core.Workers() {
 		if w, ok := in.state.Worker(v.ID); ok {
 			if in.isIdleActor(&v) {
-				v.Task = raygo.TaskID{}
+				v.Task = model.TaskID{}
 			}
 			s.Worker(&v, w.Quiet, w.WaitsSince)
 		}
@@ -114,7 +114,7 @@ func (in *Inspector) stream(a *Asker, q *ipc.Query) (*ipc.Stream, error) {
 
 // stream joins the streams of all peers. This peer's clock sets the window.
 func (g *gathering) stream(ctx context.Context, a *Asker) (*ipc.Stream, error) {
-	s := timeline.NewScene(g.q, raygo.JobID{})
+	s := timeline.NewScene(g.q, model.JobID{})
 	g.q = s.Share(*g.q, 1+len(g.peers))
 	peers, err := join(ctx, g, a, s.Add)
 	if err != nil {

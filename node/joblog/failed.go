@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // errSync marks the failure of a sync. The kernel may then have given up any write since the last one, and
@@ -21,7 +21,7 @@ type flaw struct {
 }
 
 // mend removes a log's flaw, if it has one.
-func (d *Dir) mend(job raygo.JobID) error {
+func (d *Dir) mend(job model.JobID) error {
 	f, flawed := d.flaws[job]
 	if !flawed {
 		return nil

@@ -32,8 +32,8 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 )
 
@@ -60,19 +60,19 @@ type Dir struct {
 	device disk.Device
 
 	// flaws has the logs whose last write has failed.
-	flaws map[raygo.JobID]flaw
+	flaws map[model.JobID]flaw
 
 	// unsynced holds, for each log with writes that are not yet synced, when it was last written.
-	unsynced map[raygo.JobID]time.Time
-	short    map[raygo.JobID]bool // see MayBeShort
+	unsynced map[model.JobID]time.Time
+	short    map[model.JobID]bool // see MayBeShort
 }
 
 // Open makes the directory if need be, and lists the jobs in it. With sync, Append returns when its
 // record would survive a loss of power. Without, it returns when it would survive the end of the process.
-func Open(path string, sync bool) (*Dir, []raygo.JobID, error) { return OpenOn(disk.Real, path, sync) }
+func Open(path string, sync bool) (*Dir, []model.JobID, error) { return OpenOn(disk.Real, path, sync) }
 
 // OpenOn is Open for a directory on a given device.
-func OpenOn(device disk.Device, path string, sync bool) (*Dir, []raygo.JobID, error) {
+func OpenOn(device disk.Device, path string, sync bool) (*Dir, []model.JobID, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, nil, err
 	}
@@ -81,13 +81,13 @@ func OpenOn(device disk.Device, path string, sync bool) (*Dir, []raygo.JobID, er
 		return nil, nil, err
 	}
 	d := &Dir{
-		path: path, sync: sync, device: device, flaws: map[raygo.JobID]flaw{},
-		unsynced: map[raygo.JobID]time.Time{}, short: map[raygo.JobID]bool{},
+		path: path, sync: sync, device: device, flaws: map[model.JobID]flaw{},
+		unsynced: map[model.JobID]time.Time{}, short: map[model.JobID]bool{},
 	}
-	var jobs []raygo.JobID
+	var jobs []model.JobID
 	for _, f := range files {
 		name, isLog := strings.CutSuffix(f.Name(), suffix)
-		if job, err := raygo.ParseJobID(name); isLog && err == nil {
+		if job, err := model.ParseJobID(name); isLog && err == nil {
 			jobs = append(jobs, job)
 		} else if strings.HasSuffix(name, suffix+draft) {
 			_ = os.Remove(filepath.Join(path, name)) // if it stays, it only takes room
@@ -96,15 +96,15 @@ func OpenOn(device disk.Device, path string, sync bool) (*Dir, []raygo.JobID, er
 	return d, jobs, nil
 }
 
-func (d *Dir) file(job raygo.JobID) string { return filepath.Join(d.path, job.String()+suffix) }
+func (d *Dir) file(job model.JobID) string { return filepath.Join(d.path, job.String()+suffix) }
 
 // Replace makes record the whole log of a job. After a loss of power there is the old log or the new
 // one.
-func (d *Dir) Replace(job raygo.JobID, record []byte) error {
+func (d *Dir) Replace(job model.JobID, record []byte) error {
 	return d.replace(job, head([]byte(magic), record), record)
 }
 
-func (d *Dir) replace(job raygo.JobID, head, rest []byte) error {
+func (d *Dir) replace(job model.JobID, head, rest []byte) error {
 	name := d.file(job)
 	if _, err := d.write(name+draft, os.O_CREATE|os.O_TRUNC, true, head, rest); err != nil {
 		_ = os.Remove(name + draft) // or the next Open does
@@ -123,7 +123,7 @@ func (d *Dir) replace(job raygo.JobID, head, rest []byte) error {
 
 // Append adds a record to a log that Replace has begun. After an error the log has all its earlier records,
 // and the call may be repeated.
-func (d *Dir) Append(job raygo.JobID, record []byte) error {
+func (d *Dir) Append(job model.JobID, record []byte) error {
 	if !d.sync {
 		if err := d.beforeUnsynced(job); err != nil {
 			return err
@@ -133,11 +133,11 @@ func (d *Dir) Append(job raygo.JobID, record []byte) error {
 }
 
 // AppendSynced is Append for a record that must survive a loss of power, with all before it.
-func (d *Dir) AppendSynced(job raygo.JobID, record []byte) error {
+func (d *Dir) AppendSynced(job model.JobID, record []byte) error {
 	return d.append(job, record, true)
 }
 
-func (d *Dir) append(job raygo.JobID, record []byte, sync bool) error {
+func (d *Dir) append(job model.JobID, record []byte, sync bool) error {
 	if err := d.mend(job); err != nil {
 		return err
 	}
@@ -149,14 +149,14 @@ func (d *Dir) append(job raygo.JobID, record []byte, sync bool) error {
 }
 
 // Has reports whether there is a log of a job, even one that cannot be used.
-func (d *Dir) Has(job raygo.JobID) bool {
+func (d *Dir) Has(job model.JobID) bool {
 	_, err := os.Lstat(d.file(job))
 	_, damagedErr := os.Lstat(d.file(job) + disk.Damaged)
 	return !errors.Is(err, fs.ErrNotExist) || !errors.Is(damagedErr, fs.ErrNotExist)
 }
 
 // Remove deletes the log of a job, if there is one.
-func (d *Dir) Remove(job raygo.JobID) error {
+func (d *Dir) Remove(job model.JobID) error {
 	if err := os.Remove(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -164,7 +164,7 @@ func (d *Dir) Remove(job raygo.JobID) error {
 }
 
 // SetAside renames the log of a job to end in ".damaged", if there is one.
-func (d *Dir) SetAside(job raygo.JobID) error {
+func (d *Dir) SetAside(job model.JobID) error {
 	if err := disk.SetAside(d.file(job)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -172,7 +172,7 @@ func (d *Dir) SetAside(job raygo.JobID) error {
 }
 
 // Retire renames a log that is whole to end in a label, if there is one. It is then neither read nor removed.
-func (d *Dir) Retire(job raygo.JobID, label string) error {
+func (d *Dir) Retire(job model.JobID, label string) error {
 	if err := os.Rename(d.file(job), d.file(job)+"."+label); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -180,16 +180,16 @@ func (d *Dir) Retire(job raygo.JobID, label string) error {
 }
 
 // forget drops what is known of a log whose file has gone.
-func (d *Dir) forget(job raygo.JobID) error {
+func (d *Dir) forget(job model.JobID) error {
 	delete(d.flaws, job)
 	return errors.Join(d.removeSecrets(job), d.syncPath(d.path), d.unmark(job))
 }
 
 // Aside lists the jobs of which a log was set aside, and that have no other.
-func (d *Dir) Aside() (jobs []raygo.JobID, err error) {
+func (d *Dir) Aside() (jobs []model.JobID, err error) {
 	files, err := os.ReadDir(d.path)
 	for _, f := range files {
-		job, notOne := raygo.ParseJobID(strings.TrimSuffix(f.Name(), suffix+disk.Damaged))
+		job, notOne := model.ParseJobID(strings.TrimSuffix(f.Name(), suffix+disk.Damaged))
 		if notOne != nil {
 			continue
 		}
@@ -202,12 +202,12 @@ func (d *Dir) Aside() (jobs []raygo.JobID, err error) {
 
 // Read returns the records of a job, and cuts off one that is unfinished. It renames a damaged file
 // to end in ".damaged", and returns ErrDamaged. A file of a later version is left as it is.
-func (d *Dir) Read(job raygo.JobID) ([][]byte, error) {
+func (d *Dir) Read(job model.JobID) ([][]byte, error) {
 	return d.ReadIf(job, func([]byte) error { return nil })
 }
 
 // ReadIf is Read for a log whose first record is accepted. Any other is left as it is.
-func (d *Dir) ReadIf(job raygo.JobID, accept func(first []byte) error) ([][]byte, error) {
+func (d *Dir) ReadIf(job model.JobID, accept func(first []byte) error) ([][]byte, error) {
 	name := d.file(job)
 	b, err := os.ReadFile(name)
 	if err != nil {

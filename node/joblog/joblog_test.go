@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 )
 
-var job = raygo.JobID{1}
+var job = model.JobID{1}
 
 func must(t *testing.T, errs ...error) {
 	t.Helper()
@@ -41,10 +41,10 @@ func has(t *testing.T, d *Dir, want string) {
 
 func TestLogsAreFoundAgainUntilRemoved(t *testing.T) {
 	d, _ := written(t, true)
-	must(t, os.WriteFile(d.file(raygo.JobID{2})+draft, nil, 0o600))
+	must(t, os.WriteFile(d.file(model.JobID{2})+draft, nil, 0o600))
 	d, jobs, err := Open(d.path, true)
 	must(t, err)
-	if !slices.Equal(jobs, []raygo.JobID{job}) {
+	if !slices.Equal(jobs, []model.JobID{job}) {
 		t.Fatal(jobs)
 	}
 	has(t, d, "one two")
@@ -101,7 +101,7 @@ func FuzzParse(f *testing.F) {
 
 func TestAProgramIsRememberedWhileItsJobHasALog(t *testing.T) {
 	d, _ := written(t, false)
-	over := raygo.JobID{2}
+	over := model.JobID{2}
 	must(t, d.SetProgram(job, "/programs/a"), d.SetProgram(job, "/programs/a"), d.SetProgram(over, "/programs/b"))
 	names, err := d.Programs(time.Now().Add(2 * linkKept))
 	must(t, err)

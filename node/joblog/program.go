@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A job needs its program as well as its log. A symbolic link beside the log says which file it is.
@@ -17,11 +17,11 @@ const (
 	linkKept      = time.Hour // how long a link without a log stays: the log may follow, or others need the program
 )
 
-func (d *Dir) link(job raygo.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }
+func (d *Dir) link(job model.JobID) string { return filepath.Join(d.path, job.String()+programSuffix) }
 
 // SetProgram notes the file of a job's program, and makes it outlive a loss of power. This call,
 // Has, Program and Programs may overlap with any other.
-func (d *Dir) SetProgram(job raygo.JobID, path string) error {
+func (d *Dir) SetProgram(job model.JobID, path string) error {
 	if err := os.Symlink(path, d.link(job)); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
@@ -35,7 +35,7 @@ func (d *Dir) SetProgram(job raygo.JobID, path string) error {
 }
 
 // Program is the base name of that file. It is empty if none was noted, or d is nil.
-func (d *Dir) Program(job raygo.JobID) string {
+func (d *Dir) Program(job model.JobID) string {
 	if d == nil {
 		return ""
 	}
@@ -51,7 +51,7 @@ func (d *Dir) Programs(now time.Time) (names []string, err error) {
 	}
 	files, err := os.ReadDir(d.path)
 	for _, f := range files {
-		job, bad := raygo.ParseJobID(strings.TrimSuffix(f.Name(), programSuffix))
+		job, bad := model.ParseJobID(strings.TrimSuffix(f.Name(), programSuffix))
 		if bad != nil {
 			continue
 		}

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A job's secret variables are not in its log, which any peer may replicate. The peers of the job's user keep them in
@@ -20,13 +20,13 @@ const (
 	secretsVersion = 1
 )
 
-func (d *Dir) secretsFile(job raygo.JobID) string {
+func (d *Dir) secretsFile(job model.JobID) string {
 	return filepath.Join(d.path, job.String()+secretsSuffix)
 }
 
 // SetSecrets stores a job's secrets, unless they are stored already or the job has no log here. They are removed with
 // the log. This call and Secrets may overlap with any other.
-func (d *Dir) SetSecrets(job raygo.JobID, variables []string) error {
+func (d *Dir) SetSecrets(job model.JobID, variables []string) error {
 	if d == nil || len(variables) == 0 || !d.Has(job) {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (d *Dir) SetSecrets(job raygo.JobID, variables []string) error {
 }
 
 // Secrets returns what SetSecrets has stored. It returns none if d is nil.
-func (d *Dir) Secrets(job raygo.JobID) ([]string, error) {
+func (d *Dir) Secrets(job model.JobID) ([]string, error) {
 	if d == nil {
 		return nil, nil
 	}
@@ -55,7 +55,7 @@ func (d *Dir) Secrets(job raygo.JobID) ([]string, error) {
 	return strings.FieldsFunc(string(content), func(r rune) bool { return r == 0 }), err
 }
 
-func (d *Dir) removeSecrets(job raygo.JobID) error {
+func (d *Dir) removeSecrets(job model.JobID) error {
 	if err := os.Remove(d.secretsFile(job)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 )
 
@@ -17,10 +17,10 @@ import (
 const unsyncedSuffix = ".unsynced"
 
 // mark returns the path of the link that marks a job's log as having unsynced writes.
-func (d *Dir) mark(job raygo.JobID) string { return filepath.Join(d.path, job.String()+unsyncedSuffix) }
+func (d *Dir) mark(job model.JobID) string { return filepath.Join(d.path, job.String()+unsyncedSuffix) }
 
 // findMark notes what an earlier run has left unsynced.
-func (d *Dir) findMark(job raygo.JobID) {
+func (d *Dir) findMark(job model.JobID) {
 	switch boot, err := os.Readlink(d.mark(job)); {
 	case errors.Is(err, fs.ErrNotExist):
 	case boot == d.device.Boot():
@@ -32,10 +32,10 @@ func (d *Dir) findMark(job raygo.JobID) {
 
 // MayBeShort reports whether a log may have lost its last records with its machine. That lasts, also
 // across restarts, until Whole is called.
-func (d *Dir) MayBeShort(job raygo.JobID) bool { return d.short[job] }
+func (d *Dir) MayBeShort(job model.JobID) bool { return d.short[job] }
 
 // Whole says that a log has all that it may have lost. Its last write must have been synced.
-func (d *Dir) Whole(job raygo.JobID) error {
+func (d *Dir) Whole(job model.JobID) error {
 	if !d.short[job] {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (d *Dir) Whole(job raygo.JobID) error {
 }
 
 // beforeUnsynced must succeed before a write that is not synced.
-func (d *Dir) beforeUnsynced(job raygo.JobID) error {
+func (d *Dir) beforeUnsynced(job model.JobID) error {
 	if _, marked := d.unsynced[job]; !marked && !d.short[job] {
 		if err := os.Symlink(d.device.Boot(), d.mark(job)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
@@ -57,7 +57,7 @@ func (d *Dir) beforeUnsynced(job raygo.JobID) error {
 }
 
 // unmark forgets that a job's log has unsynced writes and removes the link that says so.
-func (d *Dir) unmark(job raygo.JobID) error {
+func (d *Dir) unmark(job model.JobID) error {
 	delete(d.unsynced, job)
 	delete(d.short, job)
 	if err := os.Remove(d.mark(job)); !errors.Is(err, fs.ErrNotExist) {
@@ -78,7 +78,7 @@ func (d *Dir) Settle(idle time.Duration) (more bool, err error) {
 	return len(d.unsynced) > 0, err
 }
 
-func (d *Dir) settle(job raygo.JobID) error {
+func (d *Dir) settle(job model.JobID) error {
 	if err := d.mend(job); err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/cgroup"
 )
 
@@ -84,7 +84,7 @@ type Spec struct {
 	// Program is what to run. Start keeps a reference of its own.
 	Program *Program
 	// Job is the job the worker belongs to; it names the log files.
-	Job raygo.JobID
+	Job model.JobID
 	// Trusted lets the workers do all that the peer may. Like Own and Least, it must be the same for
 	// all workers of a job.
 	Trusted bool

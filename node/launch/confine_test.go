@@ -22,7 +22,7 @@ import (
 
 	"github.com/raygo/raygo/node/launch/cell"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // hidden makes a directory with a key, a neighbour, and the spec to ask a worker
@@ -67,7 +67,7 @@ func TestHidden(t *testing.T) {
 			if !slices.Equal(got, []string{"false", "true", "false"}) {
 				t.Errorf("worker can read key, neighbour, another key: %v", got)
 			}
-			if got := answers(t, start(t, l, Spec{Job: raygo.JobID{1}, Trusted: true}, "cat", key)); !slices.Equal(got,
+			if got := answers(t, start(t, l, Spec{Job: model.JobID{1}, Trusted: true}, "cat", key)); !slices.Equal(got,
 				[]string{"true"}) {
 				t.Errorf("a trusted worker can read the key: %v", got)
 			}
@@ -125,7 +125,7 @@ func TestUsersWithoutNamespaces(t *testing.T) {
 	pids := mustFamily(t, q)
 	_, _ = q.Conn().Write([]byte("x"))
 	<-q.Done()
-	l.EndJob(raygo.JobID{})
+	l.EndJob(model.JobID{})
 	gone(t, pids[1])
 }
 

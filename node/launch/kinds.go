@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/launch/cell"
 )
@@ -101,11 +101,11 @@ func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
 
 // namesImports reports whether an environment variable lists packages for a template to import.
 func namesImports(variable string) bool {
-	return strings.HasPrefix(variable, raygo.ImportsVariable+"=")
+	return strings.HasPrefix(variable, model.ImportsVariable+"=")
 }
 
 func namesSharedModules(variable string) bool {
-	return strings.HasPrefix(variable, raygo.SharedModulesVariable+"=")
+	return strings.HasPrefix(variable, model.SharedModulesVariable+"=")
 }
 
 // add makes a kind. t.mu is held.

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
@@ -25,7 +25,7 @@ func TestOnlyAWorkerWithImportsIsForkedAtOnce(t *testing.T) {
 		if isForked(&table) || !isForked(&table) {
 			t.Error("of plain workers, the second is to be the first that is forked")
 		}
-		if !isForked(&table, raygo.ImportsVariable+"=pandas") {
+		if !isForked(&table, model.ImportsVariable+"=pandas") {
 			t.Error("the first worker with imports is a new process")
 		}
 	})
@@ -34,7 +34,7 @@ func TestOnlyAWorkerWithImportsIsForkedAtOnce(t *testing.T) {
 func TestTemplatesAreBoundedAndEndWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var table templates
-		forked := func(n int) bool { return isForked(&table, raygo.ImportsVariable+"="+strconv.Itoa(n)) }
+		forked := func(n int) bool { return isForked(&table, model.ImportsVariable+"="+strconv.Itoa(n)) }
 		for n := range maxTemplates + 1 {
 			if got, want := forked(n), n < maxTemplates; got != want {
 				t.Fatalf("kind %d is forked: %t", n, got)
@@ -44,7 +44,7 @@ func TestTemplatesAreBoundedAndEndWhenIdle(t *testing.T) {
 			t.Errorf("%d refusals were counted", got)
 		}
 
-		starting := table.use(nil, &cell.Worker{Env: []string{raygo.ImportsVariable + "=0"}})
+		starting := table.use(nil, &cell.Worker{Env: []string{model.ImportsVariable + "=0"}})
 		time.Sleep(templateIdle / 2)
 		forked(1)
 		time.Sleep(templateIdle/2 + time.Second)

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestConnectionBothWays(t *testing.T) {
@@ -228,7 +228,7 @@ func TestDaemonsEndWithTheirJob(t *testing.T) {
 	tiers(t, func(t *testing.T, max Tier) {
 		l := running(t, Config{MaxTier: max})
 		for _, trusted := range []bool{true, false} {
-			s := Spec{Job: raygo.NewJobID(), Trusted: trusted}
+			s := Spec{Job: model.NewJobID(), Trusted: trusted}
 			p := start(t, l, s, "family", "daemon", "leave")
 			pids := mustFamily(t, p)
 			_, _ = p.Conn().Write([]byte("x"))
@@ -245,11 +245,11 @@ func TestDaemonsEndWithTheirJob(t *testing.T) {
 func TestDaemonsEndWithAWorkerThatTheyAreTiedTo(t *testing.T) {
 	tiers(t, func(t *testing.T, max Tier) {
 		l := running(t, Config{MaxTier: max})
-		s := Spec{Job: raygo.NewJobID()}
+		s := Spec{Job: model.NewJobID()}
 		p := start(t, l, s, "family", "daemon")
 		daemon := mustFamily(t, p)[1]
 		others := mustFamily(t, start(t, l, s, "family", "daemon"))
-		others = append(others, mustFamily(t, start(t, l, Spec{Job: raygo.NewJobID()}, "family", "daemon"))...)
+		others = append(others, mustFamily(t, start(t, l, Spec{Job: model.NewJobID()}, "family", "daemon"))...)
 		p.TieDescendants()
 		p.Kill()
 		<-p.Done()
@@ -364,7 +364,7 @@ func TestOutput(t *testing.T) {
 		got[stderr] = append(got[stderr], string(line))
 		mu.Unlock()
 	}
-	p := start(t, l, Spec{Output: each, Job: raygo.JobID{1}}, "exit", "")
+	p := start(t, l, Spec{Output: each, Job: model.JobID{1}}, "exit", "")
 	<-p.Done()
 	if !slices.Equal(got[false], []string{"to stdout"}) || len(got[true]) != 31 || got[true][0] != "line 0" ||
 		got[true][30] != "no end" {

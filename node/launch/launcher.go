@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/draining"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch/cell"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -42,7 +42,7 @@ type Launcher struct {
 	stopping  bool
 	starting  sync.WaitGroup // calls of Start and OpenSandbox under way
 	watchers  sync.WaitGroup // one for each process and each sandbox
-	sandboxes map[raygo.JobID]*sandbox
+	sandboxes map[model.JobID]*sandbox
 	// serial is the latest number that was given to a sandbox's directory or socket.
 	serial uint64
 	// spare is a cell that was started in advance for the next job, or nil.
@@ -65,7 +65,7 @@ func New(cfg Config) (_ *Launcher, err error) {
 	if err := os.MkdirAll(cfg.TempDir, 0o700); err != nil {
 		return nil, fmt.Errorf("launch: make temporary directory: %w", err)
 	}
-	l := &Launcher{cfg: cfg, log: cfg.Logger, sandboxes: map[raygo.JobID]*sandbox{}, wanted: make(chan cell.Kind, 1)}
+	l := &Launcher{cfg: cfg, log: cfg.Logger, sandboxes: map[model.JobID]*sandbox{}, wanted: make(chan cell.Kind, 1)}
 	l.report, l.spare = probe(context.Background(), cfg.MaxTier)
 	defer func() {
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
@@ -116,7 +116,7 @@ func TestOnlyAnOwnJobSharesTheMachinesIPC(t *testing.T) {
 		"an isolated one":    {Spec{Own: true, Least: TierNamespaces}, false, false},
 		"another user's job": {Spec{}, false, false},
 	} {
-		c.spec.Job = raygo.NewJobID()
+		c.spec.Job = model.NewJobID()
 		if got := said(t, start(t, l, c.spec, "cat", block, key)); got != fmt.Sprintf("%v\nfalse", c.memory) {
 			t.Errorf("%s can read the block, and the key: %q", name, got)
 		}
@@ -144,7 +144,7 @@ func TestOnlyAnOwnJobHasTheMachinesProcessIDs(t *testing.T) {
 		"an isolated one":    {Spec{Own: true, Least: TierNamespaces}, false},
 		"another user's job": {Spec{}, false},
 	} {
-		c.spec.Job = raygo.NewJobID()
+		c.spec.Job = model.NewJobID()
 		p := start(t, l, c.spec, "wait")
 		ours, _ := os.Readlink("/proc/self/ns/pid")
 		its, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/pid", p.PID()))
@@ -164,7 +164,7 @@ func TestTheDaemonsOfAnOwnJobEndWithIt(t *testing.T) {
 		t.Skip("this machine gives jobs no namespaces")
 	}
 	for _, killsCell := range []bool{false, true} {
-		s := Spec{Own: true, Job: raygo.NewJobID()}
+		s := Spec{Own: true, Job: model.NewJobID()}
 		p := start(t, l, s, "family", "daemon")
 		pids := mustFamily(t, p)
 		if !killsCell {
@@ -247,7 +247,7 @@ func TestTheTemporaryDirectoryOfAJob(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := running(t, Config{MaxTier: tier, TempDir: deep})
-		s := Spec{Job: raygo.NewJobID()}
+		s := Spec{Job: model.NewJobID()}
 		start(t, l, s, "write", "$TMPDIR/kept").Exit()
 		env := strings.Split(said(t, start(t, l, s, "env")), "\n")
 		tmp := env[slices.IndexFunc(env, func(kv string) bool { return strings.HasPrefix(kv, "TMPDIR=") })][7:]

@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch/cell"
 )
 
 // sandbox holds the workers of one job: its cell, and its directory.
 type sandbox struct {
-	job raygo.JobID
+	job model.JobID
 	// temporary is a directory that goes with the sandbox.
 	temporary string
 	tier      Tier
@@ -92,7 +92,7 @@ func (l *Launcher) enter(ctx context.Context, s *Spec) (*sandbox, error) {
 }
 
 // userFor draws a user that no other job here has. l.mu is held.
-func (l *Launcher) userFor(job raygo.JobID) int {
+func (l *Launcher) userFor(job model.JobID) int {
 	from := jobUsers[0]
 	if !from.mapped() {
 		from = jobUsers[1]
@@ -218,7 +218,7 @@ func (l *Launcher) leave(box *sandbox) {
 
 // EndJob kills the processes that a job's workers left behind, once the workers have ended. It does
 // not wait.
-func (l *Launcher) EndJob(job raygo.JobID) {
+func (l *Launcher) EndJob(job model.JobID) {
 	l.mu.Lock()
 	box := l.sandboxes[job]
 	end := box != nil && box.workers == 0

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch/cell"
 )
@@ -23,7 +23,7 @@ const (
 )
 
 func (s *Spec) sharesModules() bool {
-	return s.Env[raygo.SharedModulesVariable] != "" && s.Script == "" && !s.Auxiliary
+	return s.Env[model.SharedModulesVariable] != "" && s.Script == "" && !s.Auxiliary
 }
 
 // forkShared forks a worker that shares modules. It returns nil if the worker has to be a new process.

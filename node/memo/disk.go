@@ -18,8 +18,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/saved"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -136,7 +136,7 @@ func (d *Disk) pathOf(e Entry) string {
 
 // Value is a result that is to be written.
 type Value struct {
-	Format   raygo.Format
+	Format   model.Format
 	Manifest objects.Manifest
 	// Read fills a buffer with the bytes from an offset.
 	Read func(b []byte, offset int64) error
@@ -185,7 +185,7 @@ func (d *Disk) write(user string, f Function, call Key, v Value) error {
 
 // Result is an open file of a result. It stays readable if the entry is removed or replaced.
 type Result struct {
-	Format     raygo.Format
+	Format     model.Format
 	Manifest   objects.Manifest
 	Conditions []byte
 
@@ -215,7 +215,7 @@ func (d *Disk) Open(e Entry) (*Result, error) {
 		_ = os.Chtimes(file.Name(), time.Time{}, time.Now()) // it is only evicted earlier without this
 	}
 	return &Result{
-		Format: raygo.Format(head.Label[len(head.Label)-1]), Manifest: head.Manifest, Conditions: conditions,
+		Format: model.Format(head.Label[len(head.Label)-1]), Manifest: head.Manifest, Conditions: conditions,
 		disk: d, file: file, head: head,
 	}, nil
 }

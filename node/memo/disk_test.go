@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -30,7 +30,7 @@ func write(d *Disk, user string, f Function, call int, value []byte) error {
 		return err
 	}
 	return d.Write(user, f, Key{byte(call)}, Value{
-		Format: raygo.FormatRaw, Manifest: m,
+		Format: model.FormatRaw, Manifest: m,
 		Read: func(b []byte, offset int64) error { copy(b, value[offset:]); return nil },
 	})
 }

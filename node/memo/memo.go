@@ -12,7 +12,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -32,7 +32,7 @@ type Table struct {
 	byKey  map[scoped]*list.Element
 	recent *list.List // of *entry, most recently used first
 	bytes  int
-	asked  map[raygo.TaskID]question // tasks that run because nothing was found
+	asked  map[model.TaskID]question // tasks that run because nothing was found
 	// untilSweep counts down the calls of Sweep that do nothing.
 	untilSweep int
 }
@@ -50,23 +50,23 @@ type Key [32]byte
 // scoped is a key that holds for one job.
 type scoped struct {
 	Key
-	job raygo.JobID
+	job model.JobID
 }
 
 type entry struct {
 	key   scoped
-	task  raygo.TaskID
+	task  model.TaskID
 	value msg.Value
 }
 
 // New returns an empty table.
 func New() *Table {
-	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[raygo.TaskID]question{}}
+	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[model.TaskID]question{}}
 }
 
 // Find returns the result that the task's job has kept under a key. A stored result counts only while it exists.
 // Without a result Find returns the zero Value and remembers the key for Keep.
-func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) bool) msg.Value {
+func (m *Table) Find(task model.TaskID, key Key, exists func(model.ObjectID) bool) msg.Value {
 	if el := m.byKey[scoped{key, task.Job()}]; el != nil {
 		if v := el.Value.(*entry).value; v.Kind == msg.Inline || exists(v.Store) {
 			m.recent.MoveToFront(el)
@@ -78,7 +78,7 @@ func (m *Table) Find(task raygo.TaskID, key Key, exists func(raygo.ObjectID) boo
 }
 
 // Learn takes what another peer's table has for a task: its key, and its result unless v is zero.
-func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
+func (m *Table) Learn(task model.TaskID, key Key, v msg.Value) {
 	m.ask(task, scoped{key, task.Job()})
 	if v.Kind != msg.None {
 		m.Keep(task, v)
@@ -86,7 +86,7 @@ func (m *Table) Learn(task raygo.TaskID, key Key, v msg.Value) {
 }
 
 // ask remembers the key of a task that has to run, so that its result can be kept under that key.
-func (m *Table) ask(task raygo.TaskID, key scoped) {
+func (m *Table) ask(task model.TaskID, key scoped) {
 	if len(m.asked) < maxAsked {
 		m.asked[task] = question{key: key}
 	}
@@ -95,7 +95,7 @@ func (m *Table) ask(task raygo.TaskID, key scoped) {
 // Sweep forgets the keys of tasks that have ended without a result, and returns those tasks. Call it with each
 // Find: it takes a turn only once in many calls. A key goes at the second turn that finds its task ended,
 // because a result may reach Keep a moment after that end.
-func (m *Table) Sweep(hasEnded func(raygo.TaskID) bool) (forgotten []raygo.TaskID) {
+func (m *Table) Sweep(hasEnded func(model.TaskID) bool) (forgotten []model.TaskID) {
 	m.untilSweep--
 	if m.untilSweep > 0 {
 		return nil
@@ -117,7 +117,7 @@ func (m *Table) Sweep(hasEnded func(raygo.TaskID) bool) (forgotten []raygo.TaskI
 }
 
 // Keep keeps the result of a task that Find found nothing for, and returns its key.
-func (m *Table) Keep(task raygo.TaskID, v msg.Value) (_ Key, kept bool) {
+func (m *Table) Keep(task model.TaskID, v msg.Value) (_ Key, kept bool) {
 	q, ok := m.asked[task]
 	key := q.key
 	delete(m.asked, task)
@@ -143,7 +143,7 @@ func (m *Table) drop(el *list.Element) {
 
 // Of calls f with what Learn needs to know of a job: its results, least recently used first, and then
 // the keys of its tasks that have none yet.
-func (m *Table) Of(job raygo.JobID, f func(raygo.TaskID, Key, msg.Value)) {
+func (m *Table) Of(job model.JobID, f func(model.TaskID, Key, msg.Value)) {
 	for el := m.recent.Back(); el != nil; el = el.Prev() {
 		if e := el.Value.(*entry); e.task.Job() == job {
 			f(e.task, e.key.Key, e.value)
@@ -157,7 +157,7 @@ func (m *Table) Of(job raygo.JobID, f func(raygo.TaskID, Key, msg.Value)) {
 }
 
 // EndJob drops what was asked for by tasks of a job that ended.
-func (m *Table) EndJob(job raygo.JobID) {
+func (m *Table) EndJob(job model.JobID) {
 	for t := range m.asked {
 		if t.Job() == job {
 			delete(m.asked, t)
@@ -167,7 +167,7 @@ func (m *Table) EndJob(job raygo.JobID) {
 
 // Call is everything that a result is computed from.
 type Call struct {
-	Job    raygo.JobID // zero if any job may have the result
+	Job    model.JobID // zero if any job may have the result
 	Class  *ipc.Class
 	Args   []ipc.Arg
 	Values []msg.Resolved // of the refs among Args
@@ -175,7 +175,7 @@ type Call struct {
 
 // Namer knows the CIDs of stored objects.
 type Namer interface {
-	CID(ctx context.Context, id raygo.ObjectID) (cid.Cid, error)
+	CID(ctx context.Context, id model.ObjectID) (cid.Cid, error)
 }
 
 // Key hashes the call, each argument by its content, whether it is in the call or in an object, and
@@ -193,8 +193,8 @@ func (c *Call) Key(ctx context.Context, store Namer) (key Key, ok bool) {
 	text([]byte(c.Class.Function))
 	text([]byte(c.Class.Signature))
 	text(c.Class.Code)
-	text([]byte(raygo.EnvKey(c.Class.Options.Env)))
-	content := map[raygo.ObjectID]*msg.Value{}
+	text([]byte(model.EnvKey(c.Class.Options.Env)))
+	content := map[model.ObjectID]*msg.Value{}
 	for i := range c.Values {
 		content[c.Values[i].ID] = &c.Values[i].Value
 	}

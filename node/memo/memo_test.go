@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -14,7 +14,7 @@ import (
 func inlineArg(s string) ipc.Arg { return ipc.Arg{Kind: ipc.ArgInline, Bytes: []byte(s)} }
 
 // memoStore is a store that has these objects.
-func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store, []msg.Resolved) {
+func memoStore(t *testing.T, job model.JobID, content ...string) (*objects.Store, []msg.Resolved) {
 	t.Helper()
 	store, err := objects.Open(objects.Config{Limit: 8 << 20})
 	if err != nil {
@@ -29,7 +29,7 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 	}
 	var values []msg.Resolved
 	for i, s := range content {
-		id := raygo.NewTaskID(job, 1, uint32(i+1)).Object(0)
+		id := model.NewTaskID(job, 1, uint32(i+1)).Object(0)
 		_, allocErr := store.Alloc(t.Context(), id, uint64(len(s)))
 		_, writeErr := store.WriteUnsealed(id, []byte(s), 0)
 		if err := errors.Join(allocErr, writeErr, store.Seal(id)); err != nil {
@@ -44,15 +44,15 @@ func memoStore(t *testing.T, job raygo.JobID, content ...string) (*objects.Store
 
 // What a key follows from, and what it does not.
 func TestMemoKeys(t *testing.T) {
-	j := raygo.NewJobID()
+	j := model.NewJobID()
 	store, stored := memoStore(t, j, "large", "other", "large")
 	small := msg.Resolved{
-		ID: raygo.NewTaskID(j, 1, 9).Object(0), Value: msg.Value{Kind: msg.Inline, Bytes: []byte("large")},
+		ID: model.NewTaskID(j, 1, 9).Object(0), Value: msg.Value{Kind: msg.Inline, Bytes: []byte("large")},
 	}
 	values := append(stored, small)
-	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{values[i].ID}} }
+	ref := func(i int) ipc.Arg { return ipc.Arg{Kind: ipc.ArgRef, Refs: []model.ObjectID{values[i].ID}} }
 	f := &ipc.Class{Function: "f", Signature: "s"}
-	key := func(job raygo.JobID, cl *ipc.Class, list ...ipc.Arg) Key {
+	key := func(job model.JobID, cl *ipc.Class, list ...ipc.Arg) Key {
 		t.Helper()
 		k, ok := (&Call{Job: job, Class: cl, Args: list, Values: values}).Key(t.Context(), store)
 		if !ok {
@@ -70,7 +70,7 @@ func TestMemoKeys(t *testing.T) {
 			t.Errorf("%s makes another key", name)
 		}
 	}
-	env := &ipc.Class{Function: "f", Signature: "s", Options: raygo.Options{Env: map[string]string{"A": "1"}}}
+	env := &ipc.Class{Function: "f", Signature: "s", Options: model.Options{Env: map[string]string{"A": "1"}}}
 	for name, other := range map[string]Key{
 		"other content":             key(j, f, ref(1), inlineArg("x")),
 		"another argument":          key(j, f, ref(0), inlineArg("y")),
@@ -80,7 +80,7 @@ func TestMemoKeys(t *testing.T) {
 		"another signature": key(j, &ipc.Class{Function: "f", Signature: "r"}, ref(0),
 			inlineArg("x")),
 		"another environment": key(j, env, ref(0), inlineArg("x")),
-		"another job":         key(raygo.NewJobID(), f, ref(0), inlineArg("x")),
+		"another job":         key(model.NewJobID(), f, ref(0), inlineArg("x")),
 	} {
 		if other == base {
 			t.Errorf("%s makes the same key", name)
@@ -88,7 +88,7 @@ func TestMemoKeys(t *testing.T) {
 	}
 	for name, list := range map[string][]ipc.Arg{
 		"a stream":            {{Kind: ipc.ArgStream}},
-		"a ref without value": {{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{{1}}}},
+		"a ref without value": {{Kind: ipc.ArgRef, Refs: []model.ObjectID{{1}}}},
 	} {
 		if _, ok := (&Call{Job: j, Class: f, Args: list, Values: values}).Key(t.Context(), store); ok {
 			t.Errorf("%s has a key", name)
@@ -98,16 +98,16 @@ func TestMemoKeys(t *testing.T) {
 
 func TestMemosAreBounded(t *testing.T) {
 	m := New()
-	job := raygo.NewJobID()
+	job := model.NewJobID()
 	ask := func(i int, k byte) msg.Value {
-		return m.Find(raygo.NewTaskID(job, 1, uint32(i)), Key{k, byte(i), byte(i >> 8)}, nil)
+		return m.Find(model.NewTaskID(job, 1, uint32(i)), Key{k, byte(i), byte(i >> 8)}, nil)
 	}
 	big := make([]byte, 1<<20)
 	for i := range 100 {
 		if v := ask(i, 1); v.Kind != msg.None {
 			t.Fatalf("result %d is known before it was made", i)
 		}
-		m.Keep(raygo.NewTaskID(job, 1, uint32(i)), msg.Value{Kind: msg.Inline, Bytes: big})
+		m.Keep(model.NewTaskID(job, 1, uint32(i)), msg.Value{Kind: msg.Inline, Bytes: big})
 		if ask(0, 1).Kind != msg.Inline {
 			t.Fatalf("what is used most was dropped at %d", i)
 		}
@@ -117,7 +117,7 @@ func TestMemosAreBounded(t *testing.T) {
 	}
 	for i := range 6 * maxMemos { // tasks that never have a result
 		ask(i, 2)
-		m.Sweep(func(raygo.TaskID) bool { return true })
+		m.Sweep(func(model.TaskID) bool { return true })
 	}
 	if len(m.asked) > 2*maxMemos {
 		t.Errorf("%d questions are remembered", len(m.asked))
@@ -130,12 +130,12 @@ func TestMemosAreBounded(t *testing.T) {
 
 func TestWaitingCallsPushOutNoOther(t *testing.T) {
 	const count = 5 * maxMemos
-	m, job := New(), raygo.NewJobID()
-	task := func(i int) raygo.TaskID { return raygo.NewTaskID(job, 1, uint32(i)) }
+	m, job := New(), model.NewJobID()
+	task := func(i int) model.TaskID { return model.NewTaskID(job, 1, uint32(i)) }
 	key := func(i int) Key { return Key{byte(i), byte(i >> 8)} }
 	for i := range count {
 		m.Find(task(i), key(i), nil)
-		m.Sweep(func(raygo.TaskID) bool { return false })
+		m.Sweep(func(model.TaskID) bool { return false })
 	}
 	for i := range 100 {
 		m.Keep(task(i), msg.Value{Kind: msg.Inline})
@@ -146,15 +146,15 @@ func TestWaitingCallsPushOutNoOther(t *testing.T) {
 }
 
 func TestAResultHoldsForOneJob(t *testing.T) {
-	m, job, key := New(), raygo.NewJobID(), Key{1}
+	m, job, key := New(), model.NewJobID(), Key{1}
 	value := msg.Value{Kind: msg.Inline, Bytes: []byte("x")}
-	running := raygo.NewTaskID(job, 1, 1)
+	running := model.NewTaskID(job, 1, 1)
 	m.Learn(running, key, msg.Value{})
 	m.Keep(running, value) // it ends after this peer has taken the job over
-	if v := m.Find(raygo.NewTaskID(job, 1, 2), key, nil); string(v.Bytes) != "x" {
+	if v := m.Find(model.NewTaskID(job, 1, 2), key, nil); string(v.Bytes) != "x" {
 		t.Errorf("its own job finds %v", v)
 	}
-	if v := m.Find(raygo.NewTaskID(raygo.NewJobID(), 1, 1), key, nil); v.Kind != msg.None {
+	if v := m.Find(model.NewTaskID(model.NewJobID(), 1, 1), key, nil); v.Kind != msg.None {
 		t.Errorf("another job finds %v", v)
 	}
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -37,7 +37,7 @@ const connectAllWait = 2 * time.Minute
 // Members lists this peer, those connected to it, and the peers and tokens on the deny list.
 func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
 	if m == nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer works alone: it is in no cluster")
+		return nil, model.Fail(model.CodeRefused, "this peer works alone: it is in no cluster")
 	}
 	rows := &ipc.Rows[ipc.MemberRow]{Rows: []ipc.MemberRow{}, Peers: ipc.Asked{Asked: 1, Answered: 1}}
 	for _, c := range m.membership.Members() {
@@ -143,10 +143,10 @@ func termsOf(q *ipc.Query) (t terms, err error) {
 func (m *Mesh) needKey(otherwise string) error {
 	switch {
 	case m == nil || m.membership.Loopback:
-		return raygo.Fail(raygo.CodeRefused, "this peer is in no cluster: "+
+		return model.Fail(model.CodeRefused, "this peer is in no cluster: "+
 			"'raygo cluster create' makes the key of one, and raygo-peer --cluster-key FILE uses it")
 	case m.inviter == nil:
-		return raygo.Fail(raygo.CodeRefused,
+		return model.Fail(model.CodeRefused,
 			"this peer does not have the cluster's key: ask one that was started with --cluster-key, or %s", otherwise)
 	}
 	return nil
@@ -259,7 +259,7 @@ func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
 		defer cancel()
 		_ = m.Links.Awake(ctx, p.String()) // Only the certificate counts.
 		if _, known := m.membership.CertificateOf(p); !known {
-			return nil, raygo.Fail(raygo.CodeRefused,
+			return nil, model.Fail(model.CodeRefused,
 				"client %s does not answer, so it is not known whose bridge it is: try again while it runs", p)
 		}
 	}
@@ -289,7 +289,7 @@ func (m *Mesh) deny(ctx context.Context, r *ipc.Revoked, sign func() (member.Den
 	}
 	m.tell(topic.Notice{Kind: topic.Denied, Body: list.Bytes()})
 	if m.cfg.Client && m.settle(ctx) == 0 { // and it leaves next
-		return nil, raygo.Fail(raygo.CodeRefused, "no remaining member received the new deny list, so nothing has "+
+		return nil, model.Fail(model.CodeRefused, "no remaining member received the new deny list, so nothing has "+
 			"changed: use the address of a peer that stays in the cluster")
 	}
 	r.Cluster, r.Epoch, r.Denied = list.Cluster, list.Epoch, len(list.Peers)

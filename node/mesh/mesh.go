@@ -15,10 +15,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/host"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/link"
@@ -166,7 +166,7 @@ func New(ctx context.Context, cfg Config) (*Mesh, error) {
 		reads:       cfg.Membership.Role() == member.RoleRead,
 		incarnation: nextIncarnation(filepath.Join(cfg.Dir, incarnationFile), time.Now()),
 		asks:        newAsks(), drops: make(chan drop, 256), near: make(chan peer.AddrInfo, 64),
-		provided: provided{names: map[raygo.ObjectID]cid.Cid{}}, askDue: make(chan struct{}, 1),
+		provided: provided{names: map[model.ObjectID]cid.Cid{}}, askDue: make(chan struct{}, 1),
 	}
 	if err := m.openHost(); err != nil {
 		return nil, err

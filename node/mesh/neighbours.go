@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/member"
 )
@@ -17,9 +17,9 @@ import (
 // peers rest (package link): the core takes them to be up, and they are dialled when it sends something.
 
 // DefaultFullMesh is the default of Config.FullMesh.
-const DefaultFullMesh = raygo.DefaultFullMesh
+const DefaultFullMesh = model.DefaultFullMesh
 
-func (m *Mesh) fullMesh() raygo.FullMesh { return raygo.FullMesh(m.cfg.FullMesh) }
+func (m *Mesh) fullMesh() model.FullMesh { return model.FullMesh(m.cfg.FullMesh) }
 
 // cutOffWithin is the time in which a peer must lose its neighbours twice over to conclude that it is
 // cut off from most of the cluster.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // maxProvided bounds the objects that this peer announces in the DHT.
@@ -24,11 +24,11 @@ const provideSoon = 3 * time.Second
 type provided struct {
 	mu sync.Mutex
 	// names has the CID under which each object is announced.
-	names map[raygo.ObjectID]cid.Cid
+	names map[model.ObjectID]cid.Cid
 }
 
 // add records an object. It reports false if the object is there already, or maxProvided are.
-func (p *provided) add(id raygo.ObjectID, c cid.Cid) bool {
+func (p *provided) add(id model.ObjectID, c cid.Cid) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, known := p.names[id]; known || len(p.names) >= maxProvided {
@@ -39,7 +39,7 @@ func (p *provided) add(id raygo.ObjectID, c cid.Cid) bool {
 }
 
 // drop forgets an object. It returns its CID if others were told of it.
-func (p *provided) drop(id raygo.ObjectID) (cid.Cid, bool) {
+func (p *provided) drop(id model.ObjectID) (cid.Cid, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c, ok := p.names[id]
@@ -48,7 +48,7 @@ func (p *provided) drop(id raygo.ObjectID) (cid.Cid, bool) {
 }
 
 // dropJob forgets the objects of a job.
-func (p *provided) dropJob(job raygo.JobID) []cid.Cid {
+func (p *provided) dropJob(job model.JobID) []cid.Cid {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var gone []cid.Cid
@@ -62,7 +62,7 @@ func (p *provided) dropJob(job raygo.JobID) []cid.Cid {
 }
 
 // Provide announces in the DHT that an object is here. It does not wait.
-func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
+func (m *Mesh) Provide(id model.ObjectID, c cid.Cid) {
 	if m == nil || !c.Defined() || !m.provided.add(id, c) {
 		return
 	}
@@ -81,7 +81,7 @@ func (m *Mesh) Provide(id raygo.ObjectID, c cid.Cid) {
 func (m *Mesh) AnnouncesCopy() bool { return m.roster.hasTurn() }
 
 // Withdraw stops announcing an object.
-func (m *Mesh) Withdraw(id raygo.ObjectID) {
+func (m *Mesh) Withdraw(id model.ObjectID) {
 	if m == nil {
 		return
 	}
@@ -91,7 +91,7 @@ func (m *Mesh) Withdraw(id raygo.ObjectID) {
 }
 
 // WithdrawJob stops announcing all objects of a job.
-func (m *Mesh) WithdrawJob(job raygo.JobID) {
+func (m *Mesh) WithdrawJob(job model.JobID) {
 	if m == nil {
 		return
 	}

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/wire"
 )
@@ -93,13 +93,13 @@ func (a *asks) begin(peer string, wait time.Duration) (uint32, *askState, error)
 	poll := wait > pollsAbove
 	switch {
 	case poll && a.polls >= maxOpenPolls:
-		return 0, nil, raygo.Fail(raygo.CodeQueueFull,
+		return 0, nil, model.Fail(model.CodeQueueFull,
 			"this peer follows output at other peers %d times, which is the limit: follow fewer logs here",
 			maxOpenPolls)
 	case poll:
 		a.polls++
 	case len(a.open)-a.polls >= maxOpenAsks:
-		return 0, nil, raygo.Fail(raygo.CodeQueueFull, "%d queries to other peers are in flight, which is the limit",
+		return 0, nil, model.Fail(model.CodeQueueFull, "%d queries to other peers are in flight, which is the limit",
 			maxOpenAsks)
 	}
 	a.next++
@@ -221,7 +221,7 @@ func (m *Mesh) sendControl(ctx context.Context, peer string, frame []byte) error
 }
 
 // serve counts a question of another peer until done is called. At the bound it returns a refusal instead.
-func (a *asks) serve(self, peer string, wait time.Duration) (lists chan struct{}, done func(), _ *raygo.Failure) {
+func (a *asks) serve(self, peer string, wait time.Duration) (lists chan struct{}, done func(), _ *model.Failure) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s := a.serves[peer]
@@ -234,7 +234,7 @@ func (a *asks) serve(self, peer string, wait time.Duration) (lists chan struct{}
 		count, most, what = &s.polls, maxPeerPolls, "requests to follow output"
 	}
 	if *count >= most {
-		return nil, nil, raygo.Fail(raygo.CodeQueueFull,
+		return nil, nil, model.Fail(model.CodeQueueFull,
 			"peer %s is already answering %d %s from this peer, its limit", self, most, what)
 	}
 	*count++
@@ -287,11 +287,11 @@ func (m *Mesh) reply(ctx context.Context, q *Question) ([]byte, error) {
 }
 
 // asFailure is an error as the peer that asked gets it.
-func (m *Mesh) asFailure(err error) *raygo.Failure {
-	if f, ok := errors.AsType[*raygo.Failure](err); ok {
+func (m *Mesh) asFailure(err error) *model.Failure {
+	if f, ok := errors.AsType[*model.Failure](err); ok {
 		return f
 	}
-	return raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)
+	return model.Fail(model.CodeRefused, "peer %s: %v", m.id, err)
 }
 
 // answer sends one part of an answer. If the part cannot be encoded, it sends a failure instead.
@@ -299,7 +299,7 @@ func (m *Mesh) answer(ctx context.Context, peer string, a *wire.Answer) {
 	frame, err := wire.Frame(wire.KindAnswer, a)
 	if err != nil {
 		frame, err = wire.Frame(wire.KindAnswer,
-			&wire.Answer{ID: a.ID, Failure: raygo.Fail(raygo.CodeRefused, "peer %s: %v", m.id, err)})
+			&wire.Answer{ID: a.ID, Failure: model.Fail(model.CodeRefused, "peer %s: %v", m.id, err)})
 	}
 	if err == nil {
 		err = m.sendControl(ctx, peer, frame)

@@ -6,8 +6,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/gossip"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -110,9 +110,9 @@ func (m *Mesh) MayQuery(peer, op string) error {
 // notOpen returns the error for a question that a role does not allow.
 func (m *Mesh) notOpen(role member.Role) error {
 	if role == "" {
-		return raygo.Fail(raygo.CodeRefused, "peer %s refuses: the caller is no longer a member", m.id)
+		return model.Fail(model.CodeRefused, "peer %s refuses: the caller is no longer a member", m.id)
 	}
-	return raygo.Fail(raygo.CodeRefused,
+	return model.Fail(model.CodeRefused,
 		"the role %s is read-only: an invite of role client or peer is needed", role)
 }
 

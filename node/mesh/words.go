@@ -9,8 +9,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -200,7 +200,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 	caller := m.CallerAt(from)
 	entitled := caller.HasKey || caller.Identity != "" && m.RoleOf(from) == member.RolePeer
 	if len(q.Gone) > maxKnown || len(q.Gone) > 0 && !entitled {
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"only a peer or a holder of the cluster's key may declare members permanently lost, %d at a time", maxKnown)
 	}
 	m.passOn(from, q.Gone)

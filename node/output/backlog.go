@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -41,19 +41,19 @@ type backlog struct {
 
 type waitingLine struct {
 	worker   Worker
-	task     raygo.TaskID
+	task     model.TaskID
 	function string
 	text     []byte
 }
 
 // Write appends a line to a worker's file and attributes it to a task. An empty function means the
 // one that this task wrote under last. After an error, this line and later ones wait for CatchUp.
-func (l *Files) Write(w Worker, task raygo.TaskID, function string, line []byte) error {
+func (l *Files) Write(w Worker, task model.TaskID, function string, line []byte) error {
 	return l.Append(w, task, function, append(bytes.Clone(line), '\n'))
 }
 
 // Append is Write for text that has its own newlines. It may end within a line, which the next call then continues.
-func (l *Files) Append(w Worker, task raygo.TaskID, function string, text []byte) error {
+func (l *Files) Append(w Worker, task model.TaskID, function string, text []byte) error {
 	b := &l.backlog
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestLinesWaitForTheDiskAndALossIsNamed(t *testing.T) {
 	l := someLogs(t)
-	w := Worker{ID: 1, Job: raygo.NewJobID()}
+	w := Worker{ID: 1, Job: model.NewJobID()}
 	long := strings.Repeat("x", maxBacklog)
 	os.Remove(l.dir)
 	for _, line := range []string{"one", long, "lost", "lost too"} {
-		if l.Write(w, raygo.TaskID{}, "", []byte(line)) == nil || l.CatchUp() == nil {
+		if l.Write(w, model.TaskID{}, "", []byte(line)) == nil || l.CatchUp() == nil {
 			t.Fatal("a write is reported as done")
 		}
 	}
@@ -22,7 +22,7 @@ func TestLinesWaitForTheDiskAndALossIsNamed(t *testing.T) {
 	if err := l.CatchUp(); err != nil {
 		t.Fatal(err)
 	}
-	say(t, l, w, raygo.TaskID{}, "two")
+	say(t, l, w, model.TaskID{}, "two")
 	var got string
 	for _, f := range l.order {
 		b, _ := os.ReadFile(f.path)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestWorkersGoOnWhileAWriteHangs(t *testing.T) {
@@ -18,7 +18,7 @@ func TestWorkersGoOnWhileAWriteHangs(t *testing.T) {
 	l.patience = time.Millisecond
 	l.mu.Lock() // as a write on a hung disk does
 	for _, line := range []string{"one", "two"} {
-		if err := l.Write(Worker{ID: 1}, raygo.TaskID{1}, "f", []byte(line)); !errors.Is(err, errHangs) {
+		if err := l.Write(Worker{ID: 1}, model.TaskID{1}, "f", []byte(line)); !errors.Is(err, errHangs) {
 			t.Errorf("write %s: %v", line, err)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Each log file has an index file. Its first line is the identity that the job belongs to. The rest
@@ -22,7 +22,7 @@ import (
 
 const (
 	marksSuffix = ".tasks"
-	markSize    = len(raygo.TaskID{}) + 8
+	markSize    = len(model.TaskID{}) + 8
 	maxMarks    = 100_000 // per file; later output is attributed only to the job
 	wholeFile   = -1
 )
@@ -37,12 +37,12 @@ func (f *logFile) openMarks(identity string) (err error) {
 }
 
 // mark notes that a task, or none, writes from here on.
-func (f *logFile) mark(task raygo.TaskID, from int64) error {
+func (f *logFile) mark(task model.TaskID, from int64) error {
 	if task == f.writes || f.marked == maxMarks {
 		return nil
 	}
 	if f.marked+1 == maxMarks {
-		task = raygo.TaskID{}
+		task = model.TaskID{}
 	}
 	if err := f.writeMark(task, from); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (f *logFile) mark(task raygo.TaskID, from int64) error {
 }
 
 // markActor notes that the worker is an actor, if that is new. No task has run in it before.
-func (f *logFile) markActor(actor raygo.TaskID) error {
+func (f *logFile) markActor(actor model.TaskID) error {
 	if actor == f.actor {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (f *logFile) markActor(actor raygo.TaskID) error {
 	return nil
 }
 
-func (f *logFile) writeMark(task raygo.TaskID, from int64) error {
+func (f *logFile) writeMark(task model.TaskID, from int64) error {
 	n, err := f.marks.Write(binary.LittleEndian.AppendUint64(task[:], uint64(from)))
 	if err != nil {
 		_, _ = f.marks.Seek(-int64(n), io.SeekCurrent) // so that the next try overwrites the part
@@ -112,7 +112,7 @@ func removeLog(path string) error {
 // enterOld takes a file of an earlier run, if it is a log.
 func (l *Files) enterOld(info fs.FileInfo) {
 	id, rest, _ := strings.Cut(info.Name(), "-worker-")
-	job, err := raygo.ParseJobID(id)
+	job, err := model.ParseJobID(id)
 	f := &logFile{
 		path: filepath.Join(l.dir, info.Name()), job: job, size: info.Size(), written: info.ModTime(), old: true,
 	}
@@ -123,7 +123,7 @@ func (l *Files) enterOld(info fs.FileInfo) {
 	l.bytes.Add(f.counted())
 	var identity string
 	// Without an index the identity stays empty, and only holders of the cluster's key may read.
-	_ = f.eachMark(func(first raygo.TaskID, from int64) bool {
+	_ = f.eachMark(func(first model.TaskID, from int64) bool {
 		if from == wholeFile {
 			f.actor = first
 		}
@@ -133,7 +133,7 @@ func (l *Files) enterOld(info fs.FileInfo) {
 }
 
 // eachMark calls f with the marks of an old file until it returns false.
-func (f *logFile) eachMark(each func(task raygo.TaskID, from int64) bool, identity *string) error {
+func (f *logFile) eachMark(each func(task model.TaskID, from int64) bool, identity *string) error {
 	marks, err := os.Open(f.path + marksSuffix)
 	if err != nil {
 		return err
@@ -150,14 +150,14 @@ func (f *logFile) eachMark(each func(task raygo.TaskID, from int64) bool, identi
 		if _, err := io.ReadFull(r, b[:]); err != nil {
 			return nil // the end, possibly in a half-written mark
 		}
-		if !each(raygo.TaskID(b[:len(raygo.TaskID{})]), int64(binary.LittleEndian.Uint64(b[len(raygo.TaskID{}):]))) {
+		if !each(model.TaskID(b[:len(model.TaskID{})]), int64(binary.LittleEndian.Uint64(b[len(model.TaskID{}):]))) {
 			return nil
 		}
 	}
 }
 
 // oldSegments are what a task wrote before this peer was started, or so long ago that only the index on disk has it.
-func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
+func (l *Files) oldSegments(task model.TaskID) (segs []segment) {
 	var files []segment
 	l.mu.Lock()
 	for _, f := range l.order {
@@ -176,7 +176,7 @@ func (l *Files) oldSegments(task raygo.TaskID) (segs []segment) {
 			}
 			begun = -1
 		}
-		_ = f.eachMark(func(t raygo.TaskID, from int64) bool { // without an index, nothing is found
+		_ = f.eachMark(func(t model.TaskID, from int64) bool { // without an index, nothing is found
 			end(from)
 			if t == task {
 				begun = from

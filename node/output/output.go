@@ -21,7 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -38,10 +38,10 @@ const (
 type Worker struct {
 	ID       msg.WorkerID
 	PID      int
-	Job      raygo.JobID
+	Job      model.JobID
 	Identity string       // that the job belongs to
 	Script   bool         // it runs the program of a submitted job
-	Actor    raygo.TaskID // that it is; zero for none
+	Actor    model.TaskID // that it is; zero for none
 }
 
 // Files holds the output of a peer's workers. It is safe for concurrent use.
@@ -63,13 +63,13 @@ type Files struct {
 	// writing has the files that were opened last, oldest first. No others are open.
 	writing []*logFile
 	// cut has the jobs that have lost files, oldest first.
-	cut    []raygo.JobID
-	runs   func(raygo.JobID) bool // see Spare
+	cut    []model.JobID
+	runs   func(model.JobID) bool // see Spare
 	closed bool
 	// segments says where the output of each task of this run is.
-	segments map[raygo.TaskID][]segment
-	tasks    []raygo.TaskID         // in order of their first segment
-	whose    map[raygo.JobID]string // identities of the jobs that have logs from earlier runs
+	segments map[model.TaskID][]segment
+	tasks    []model.TaskID         // in order of their first segment
+	whose    map[model.JobID]string // identities of the jobs that have logs from earlier runs
 	// bursts counts the bursts of all files, which maxBursts bounds.
 	bursts int
 	// firstPart is above the part number of every file that was removed. Readers know a file by its name, so no name
@@ -85,8 +85,8 @@ type logFile struct {
 	// part numbers the files of one worker.
 	part    int
 	path    string
-	job     raygo.JobID
-	actor   raygo.TaskID // whose process wrote the whole file; zero for none
+	job     model.JobID
+	actor   model.TaskID // whose process wrote the whole file; zero for none
 	f       *os.File     // nil while it is closed
 	size    int64
 	written time.Time // last
@@ -97,7 +97,7 @@ type logFile struct {
 	bursts []burst      // by which the output of a job is put in order
 	marks  *os.File     // says which task wrote what
 	marked int          // marks written
-	writes raygo.TaskID // the task that wrote last
+	writes model.TaskID // the task that wrote last
 	old    bool         // an earlier run of this peer wrote it
 }
 
@@ -132,9 +132,9 @@ func Open(dir string) (*Files, error) {
 	}
 	slices.SortStableFunc(found, func(a, b fs.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
 	l := &Files{
-		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[raygo.TaskID][]segment{},
-		whose: map[raygo.JobID]string{}, patience: hungAfter, limit: maxBytes,
-		runs: func(raygo.JobID) bool { return false },
+		dir: dir, files: map[msg.WorkerID]*logFile{}, segments: map[model.TaskID][]segment{},
+		whose: map[model.JobID]string{}, patience: hungAfter, limit: maxBytes,
+		runs: func(model.JobID) bool { return false },
 	}
 	for _, info := range found {
 		l.enterOld(info)
@@ -144,7 +144,7 @@ func Open(dir string) (*Files, error) {
 }
 
 // write is Append without the backlog. After an error it may be repeated. The mutex is held.
-func (l *Files) write(w Worker, task raygo.TaskID, function string, text []byte) error {
+func (l *Files) write(w Worker, task model.TaskID, function string, text []byte) error {
 	f, err := l.file(w, int64(len(text)))
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (l *Files) write(w Worker, task raygo.TaskID, function string, text []byte)
 }
 
 // burst notes who writes from here on, and when. The mutex is held.
-func (l *Files) burst(f *logFile, task raygo.TaskID, function string, from int64) {
+func (l *Files) burst(f *logFile, task model.TaskID, function string, from int64) {
 	now := time.Now()
 	if k := len(f.bursts); k > 0 {
 		last := &f.bursts[k-1]
@@ -194,7 +194,7 @@ func (l *Files) burst(f *logFile, task raygo.TaskID, function string, from int64
 }
 
 // attribute records that a task wrote a segment, and joins it to the one before if they touch. The mutex is held.
-func (l *Files) attribute(task raygo.TaskID, s segment) {
+func (l *Files) attribute(task model.TaskID, s segment) {
 	segs := l.segments[task]
 	if k := len(segs); k > 0 && segs[k-1].file == s.file && segs[k-1].to == s.from {
 		segs[k-1].to = s.to
@@ -271,4 +271,4 @@ func (l *Files) Jobs() (ids []string) {
 }
 
 // Earlier maps the jobs that left output in an earlier run to the identities they belong to.
-func (l *Files) Earlier() map[raygo.JobID]string { return maps.Clone(l.whose) }
+func (l *Files) Earlier() map[model.JobID]string { return maps.Clone(l.whose) }

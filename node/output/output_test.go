@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -40,7 +40,7 @@ func (r *Reader) all(t *testing.T) string {
 	}
 }
 
-func say(t *testing.T, l *Files, w Worker, task raygo.TaskID, line string) {
+func say(t *testing.T, l *Files, w Worker, task model.TaskID, line string) {
 	t.Helper()
 	if err := l.Write(w, task, "", []byte(line)); err != nil {
 		t.Fatal(err)
@@ -50,9 +50,9 @@ func say(t *testing.T, l *Files, w Worker, task raygo.TaskID, line string) {
 // behaviour 225
 func TestALineIsTheTasksThatWroteIt(t *testing.T) {
 	l := someLogs(t)
-	j := raygo.NewJobID()
+	j := model.NewJobID()
 	w1, w2 := Worker{ID: 1, Job: j, Identity: "ann"}, Worker{ID: 2, Job: j, Identity: "ann"}
-	a, b := raygo.NewTaskID(j, 1, 1), raygo.NewTaskID(j, 1, 2)
+	a, b := model.NewTaskID(j, 1, 1), model.NewTaskID(j, 1, 2)
 	running := l.OfTask(a)
 	say(t, l, w1, a, "a1")
 	say(t, l, w2, b, "b1")
@@ -60,7 +60,7 @@ func TestALineIsTheTasksThatWroteIt(t *testing.T) {
 		t.Errorf("of a while it runs: %q", got)
 	}
 	say(t, l, w1, a, "a2")
-	say(t, l, w1, raygo.TaskID{}, "nobody's")
+	say(t, l, w1, model.TaskID{}, "nobody's")
 	say(t, l, w1, b, "b2")
 	say(t, l, w1, a, "a3")
 	if got := running.all(t); got != "a2\na3\n" {
@@ -72,7 +72,7 @@ func TestALineIsTheTasksThatWroteIt(t *testing.T) {
 	if got := l.OfTask(b).all(t); got != "b1\nb2\n" {
 		t.Errorf("of b: %q", got)
 	}
-	if got := l.OfTask(raygo.NewTaskID(j, 1, 3)).all(t); got != "" {
+	if got := l.OfTask(model.NewTaskID(j, 1, 3)).all(t); got != "" {
 		t.Errorf("of a task that said nothing: %q", got)
 	}
 }
@@ -80,15 +80,15 @@ func TestALineIsTheTasksThatWroteIt(t *testing.T) {
 // A job's log is followed although its workers write by turns.
 func TestAJobsLogGoesOnInEveryFile(t *testing.T) {
 	l := someLogs(t)
-	j, other := raygo.NewJobID(), raygo.NewJobID()
+	j, other := model.NewJobID(), model.NewJobID()
 	r := l.OfJob(j)
 	w1, w2 := Worker{ID: 1, Job: j, Identity: "ann"}, Worker{ID: 2, Job: j, Identity: "ann"}
-	say(t, l, w1, raygo.TaskID{}, "one")
-	say(t, l, w2, raygo.TaskID{}, "two")
-	say(t, l, Worker{ID: 3, Job: other, Identity: "ann"}, raygo.TaskID{}, "another job's")
+	say(t, l, w1, model.TaskID{}, "one")
+	say(t, l, w2, model.TaskID{}, "two")
+	say(t, l, Worker{ID: 3, Job: other, Identity: "ann"}, model.TaskID{}, "another job's")
 	first := r.all(t)
-	say(t, l, w1, raygo.TaskID{}, "three")
-	say(t, l, w2, raygo.TaskID{}, "four")
+	say(t, l, w1, model.TaskID{}, "three")
+	say(t, l, w2, model.TaskID{}, "four")
 	if second := r.all(t); first != "one\ntwo\n" || second != "three\nfour\n" {
 		t.Errorf("first %q, then %q", first, second)
 	}
@@ -97,8 +97,8 @@ func TestAJobsLogGoesOnInEveryFile(t *testing.T) {
 // Logs are bounded; what is not kept is said to be gone.
 func TestOldLogsGo(t *testing.T) {
 	l := someLogs(t)
-	j := raygo.NewJobID()
-	task := raygo.NewTaskID(j, 1, 1)
+	j := model.NewJobID()
+	task := model.NewTaskID(j, 1, 1)
 	for i := range maxLogFiles + 3 {
 		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Identity: "ann"}, task, fmt.Sprint("worker ", i))
 	}
@@ -123,8 +123,8 @@ func TestOldLogsGo(t *testing.T) {
 // A worker that writes much goes on being heard.
 func TestAFullLogFileIsFollowedByTheNext(t *testing.T) {
 	l := someLogs(t)
-	j := raygo.NewJobID()
-	w, task := Worker{ID: 1, Job: j, Identity: "ann"}, raygo.NewTaskID(j, 1, 1)
+	j := model.NewJobID()
+	w, task := Worker{ID: 1, Job: j, Identity: "ann"}, model.NewTaskID(j, 1, 1)
 	line := bytes.Repeat([]byte("x"), 60<<10)
 	n := 2*maxLogFile/len(line) + 2
 	for range n {
@@ -141,8 +141,8 @@ func TestAFullLogFileIsFollowedByTheNext(t *testing.T) {
 // Another run of the peer finds what tasks wrote, and does not write over it.
 func TestOutputOfAnEarlierRunIsKept(t *testing.T) {
 	dir := t.TempDir()
-	j := raygo.NewJobID()
-	a, b := raygo.NewTaskID(j, 1, 1), raygo.NewTaskID(j, 1, 2)
+	j := model.NewJobID()
+	a, b := model.NewTaskID(j, 1, 1), model.NewTaskID(j, 1, 2)
 	for run := range 3 {
 		l, err := Open(dir)
 		if err != nil {
@@ -150,7 +150,7 @@ func TestOutputOfAnEarlierRunIsKept(t *testing.T) {
 		}
 		w := Worker{ID: 1, Job: j, Identity: "ann"}
 		say(t, l, w, a, fmt.Sprint("a", run))
-		say(t, l, w, raygo.TaskID{}, "nobody's")
+		say(t, l, w, model.TaskID{}, "nobody's")
 		say(t, l, w, b, fmt.Sprint("b", run))
 		if got, want := l.OfTask(a).all(t), "a0\na1\na2\n"[:3*(run+1)]; got != want {
 			t.Errorf("run %d: the task wrote %q, want %q", run, got, want)
@@ -170,9 +170,9 @@ func TestOutputOfAnEarlierRunIsKept(t *testing.T) {
 
 func TestAScriptsOutputOutlastsThatOfItsTasks(t *testing.T) {
 	l := someLogs(t)
-	j := raygo.NewJobID()
+	j := model.NewJobID()
 	for i := range maxLogFiles + 3 {
-		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Script: i == 0}, raygo.TaskID{}, fmt.Sprint("worker ", i))
+		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: j, Script: i == 0}, model.TaskID{}, fmt.Sprint("worker ", i))
 	}
 	if got := l.OfJob(j).all(t); !strings.HasPrefix(got, logGone+"worker 0\nworker 4\n") {
 		t.Errorf("it begins with %.80q", got)
@@ -181,29 +181,29 @@ func TestAScriptsOutputOutlastsThatOfItsTasks(t *testing.T) {
 
 func TestOtherJobsLeaveTheOutputOfARunningOne(t *testing.T) {
 	l := someLogs(t)
-	service, first, small, flood := raygo.NewJobID(), raygo.NewJobID(), raygo.NewJobID(), raygo.NewJobID()
-	l.Spare(func(id raygo.JobID) bool { return id == service || id == flood })
+	service, first, small, flood := model.NewJobID(), model.NewJobID(), model.NewJobID(), model.NewJobID()
+	l.Spare(func(id model.JobID) bool { return id == service || id == flood })
 	next := msg.WorkerID(0)
-	inNewWorker := func(job raygo.JobID) {
+	inNewWorker := func(job model.JobID) {
 		next++
-		say(t, l, Worker{ID: next, Job: job}, raygo.TaskID{}, "hello")
+		say(t, l, Worker{ID: next, Job: job}, model.TaskID{}, "hello")
 	}
 	inNewWorker(service)
 	inNewWorker(first)
 	for range maxLogFiles {
-		inNewWorker(raygo.NewJobID())
+		inNewWorker(model.NewJobID())
 	}
 	inNewWorker(small)
 	for range maxLogFiles {
 		inNewWorker(flood)
 	}
-	say(t, l, Worker{ID: 1, Job: service}, raygo.TaskID{}, "again")
+	say(t, l, Worker{ID: 1, Job: service}, model.TaskID{}, "again")
 	restarted, err := Open(l.dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, l := range []*Files{l, restarted} {
-		for job, want := range map[raygo.JobID]string{service: "hello\nagain\n", small: "hello\n", first: logGone} {
+		for job, want := range map[model.JobID]string{service: "hello\nagain\n", small: "hello\n", first: logGone} {
 			if got := l.OfJob(job).all(t); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
@@ -212,14 +212,14 @@ func TestOtherJobsLeaveTheOutputOfARunningOne(t *testing.T) {
 }
 
 func TestARunningJobKeepsTheNoticeOfItsRemovedOutput(t *testing.T) {
-	l, service := someLogs(t), raygo.NewJobID()
-	l.Spare(func(id raygo.JobID) bool { return id == service })
+	l, service := someLogs(t), model.NewJobID()
+	l.Spare(func(id model.JobID) bool { return id == service })
 	l.cut = append(l.cut, service)
 	for len(l.cut) < maxCut {
-		l.cut = append(l.cut, raygo.NewJobID())
+		l.cut = append(l.cut, model.NewJobID())
 	}
 	for i := range maxLogFiles + 1 {
-		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: raygo.NewJobID()}, raygo.TaskID{}, "hello")
+		say(t, l, Worker{ID: msg.WorkerID(i + 1), Job: model.NewJobID()}, model.TaskID{}, "hello")
 	}
 	if got := l.OfJob(service).all(t); got != logGone || len(l.cut) != maxCut {
 		t.Errorf("got %q, with %d notices", got, len(l.cut))

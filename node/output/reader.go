@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -24,8 +24,8 @@ const logGone = "(raygo: older output is no longer stored)\n"
 // is very long or has no end yet. It can continue when more is written.
 type Reader struct {
 	l    *Files
-	task raygo.TaskID
-	job  raygo.JobID // when the task is zero
+	task model.TaskID
+	job  model.JobID // when the task is zero
 	// old has the segments that the task wrote before this peer was started.
 	old []segment
 	// done has the offset up to which each file has been read, by the file's name.
@@ -46,12 +46,12 @@ type logPart struct {
 }
 
 // OfTask reads what a task wrote. For the task that creates an actor, that is all that the actor wrote.
-func (l *Files) OfTask(task raygo.TaskID) *Reader {
+func (l *Files) OfTask(task model.TaskID) *Reader {
 	return &Reader{l: l, task: task, old: l.oldSegments(task), done: map[string]int64{}}
 }
 
 // OfJob reads what a job's workers wrote, in the order of time.
-func (l *Files) OfJob(job raygo.JobID) *Reader {
+func (l *Files) OfJob(job model.JobID) *Reader {
 	return &Reader{l: l, job: job, done: map[string]int64{}}
 }
 

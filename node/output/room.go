@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/eviction"
 )
@@ -27,7 +27,7 @@ const (
 func (f *logFile) counted() int64 { return max(f.size, leastCounted) }
 
 // Spare names the function that says whether a job still runs. The output of such a job is removed last.
-func (l *Files) Spare(runs func(raygo.JobID) bool) {
+func (l *Files) Spare(runs func(model.JobID) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.runs = runs
@@ -43,7 +43,7 @@ func (l *Files) Shrink(limit int64) {
 
 // makeRoom removes files, except latest, until all are within the limit. The mutex is held.
 func (l *Files) makeRoom(latest *logFile) {
-	others := func(yield func(raygo.JobID, int64) bool) {
+	others := func(yield func(model.JobID, int64) bool) {
 		for _, f := range l.order {
 			if f != latest && !yield(f.job, f.counted()) {
 				return
@@ -89,18 +89,18 @@ func (l *Files) remove(f *logFile) {
 		_ = os.WriteFile(l.cutFile(f.job), nil, 0o600) // or only this run knows
 	}
 	for len(l.cut) > maxCut {
-		i := max(0, slices.IndexFunc(l.cut, func(job raygo.JobID) bool { return !l.runs(job) }))
+		i := max(0, slices.IndexFunc(l.cut, func(job model.JobID) bool { return !l.runs(job) }))
 		_ = os.Remove(l.cutFile(l.cut[i]))
 		l.cut = slices.Delete(l.cut, i, i+1)
 	}
 }
 
-func (l *Files) cutFile(job raygo.JobID) string { return filepath.Join(l.dir, job.String()+cutSuffix) }
+func (l *Files) cutFile(job model.JobID) string { return filepath.Join(l.dir, job.String()+cutSuffix) }
 
 // enterCut takes a file of an earlier run, if cutFile has named it.
 func (l *Files) enterCut(name string) {
 	id, isCut := strings.CutSuffix(name, cutSuffix)
-	if job, err := raygo.ParseJobID(id); isCut && err == nil {
+	if job, err := model.ParseJobID(id); isCut && err == nil {
 		l.cut = append(l.cut, job)
 	}
 }

@@ -3,7 +3,7 @@ package timeline
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -12,7 +12,7 @@ type stretch struct {
 	start, end int64
 	function   int // its number, -1 for none
 	kind       string
-	task       raygo.TaskID
+	task       model.TaskID
 	attempt    uint32
 	bytes      int64
 }

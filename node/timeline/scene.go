@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -32,7 +32,7 @@ type Scene struct {
 	from, to, now, column int64
 	// most is the greatest number of bars to draw.
 	most  int
-	job   raygo.JobID
+	job   model.JobID
 	lanes map[laneKey]*lane
 	order []*lane // most recently active first
 	// functions maps a function's name to its index in stream.Functions.
@@ -89,7 +89,7 @@ func (s *Scene) Book(b *history.Book, away map[string]bool, sees func(job string
 }
 
 // NewScene returns an empty scene for the window and width of q. A zero job means all jobs.
-func NewScene(q *ipc.Query, job raygo.JobID) *Scene {
+func NewScene(q *ipc.Query, job model.JobID) *Scene {
 	now := time.Now()
 	to := q.To
 	if to.IsZero() {
@@ -106,7 +106,7 @@ func NewScene(q *ipc.Query, job raygo.JobID) *Scene {
 	return s
 }
 
-func blankScene(from, to, column int64, job raygo.JobID) *Scene {
+func blankScene(from, to, column int64, job model.JobID) *Scene {
 	return &Scene{
 		from: from, to: to, column: column, job: job, lanes: map[laneKey]*lane{}, functions: map[string]int{},
 		stream: &ipc.Stream{Functions: []string{}, Lanes: []ipc.Lane{}, Peers: ipc.Asked{Asked: 1, Answered: 1}},
@@ -146,7 +146,7 @@ func (s *Scene) function(name string) int {
 }
 
 // shows reports whether something belongs into the picture.
-func (s *Scene) shows(job raygo.JobID, start, end int64) bool {
+func (s *Scene) shows(job model.JobID, start, end int64) bool {
 	return start < s.to && end >= s.from && (s.job.IsZero() || s.job == job)
 }
 
@@ -191,7 +191,7 @@ func (s *Scene) ended(r *history.Attempt) {
 		return
 	}
 	kind := ipc.BarRan
-	if r.State == raygo.Failed {
+	if r.State == model.Failed {
 		kind = ipc.BarFailed
 	}
 	l.ran.add(stretch{

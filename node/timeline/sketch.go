@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 )
 
@@ -15,7 +15,7 @@ const maxSketch = 128
 // as wide. It does not change.
 type sketch struct {
 	column    int64
-	job       raygo.JobID // that it shows; zero for all
+	job       model.JobID // that it shows; zero for all
 	functions []string
 	lanes     []*lane // nil if they have more than maxSketch marks
 }
@@ -46,7 +46,7 @@ func (s *Scene) block(d *history.Digest, read func() []history.Attempt, shown fu
 	if d.Groups == nil {
 		return false
 	}
-	some, job := false, raygo.JobID{}
+	some, job := false, model.JobID{}
 	for i := range d.Groups {
 		switch r := &d.Groups[i].First; {
 		case shown(r) && r.Peer != nil: // a lost peer's lanes depend on what is drawn already
@@ -83,7 +83,7 @@ func (s *Scene) block(d *history.Digest, read func() []history.Attempt, shown fu
 }
 
 // newSketch draws the attempts that this peer ran.
-func newSketch(records []history.Attempt, column int64, job raygo.JobID) *sketch {
+func newSketch(records []history.Attempt, column int64, job model.JobID) *sketch {
 	s := blankScene(0, math.MaxInt64, column, job)
 	for i := range records {
 		if records[i].Peer == nil {

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/history/historytest"
 )
@@ -13,7 +13,7 @@ func TestStreamsBySketchesHaveEveryAttempt(t *testing.T) {
 	b := historytest.Busy()
 	const from = 1e9 + 4000*1e4
 	type sum struct{ count, busy int64 }
-	for _, job := range []raygo.JobID{{}, {2}, {}} {
+	for _, job := range []model.JobID{{}, {2}, {}} {
 		for _, column := range []int64{5e6, 1e6, 2e7, 100, 5e6} { // each meets the sketches of the one before
 			want, got := map[string]sum{}, map[string]sum{}
 			for _, r := range b.Attempts() {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -33,8 +33,8 @@ func LaneName(lane int, peer string) ipc.TraceEvent {
 func Trace(born time.Time, ended []history.Attempt, spans []history.Span) []ipc.TraceEvent {
 	events := make([]ipc.TraceEvent, 0, len(ended)+len(spans))
 	micros := func(t int64) float64 { return float64(t-born.UnixNano()) / 1e3 }
-	began := map[raygo.TaskID]*history.Attempt{} // parents, by the attempt that succeeded or was the last
-	parents := map[raygo.TaskID]bool{}
+	began := map[model.TaskID]*history.Attempt{} // parents, by the attempt that succeeded or was the last
+	parents := map[model.TaskID]bool{}
 	gone := map[string]bool{"": true} // peers whose lanes have names
 	for i := range ended {
 		parents[ended[i].Parent] = true

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -14,18 +14,18 @@ import (
 func TestATraceNestsSpansAndTiesChildrenToParents(t *testing.T) {
 	born := time.Unix(100, 0)
 	at := func(ms int) time.Time { return born.Add(time.Duration(ms) * time.Millisecond) }
-	job := raygo.NewJobID()
-	up, down, never := raygo.NewTaskID(job, 1, 1), raygo.NewTaskID(job, 2, 1), raygo.NewTaskID(job, 1, 2)
+	job := model.NewJobID()
+	up, down, never := model.NewTaskID(job, 1, 1), model.NewTaskID(job, 2, 1), model.NewTaskID(job, 1, 2)
 	ended := []history.Attempt{
 		{
-			Task: down, Parent: up, Function: "child", PID: 11, State: raygo.Finished, Created: at(20).UnixNano(),
+			Task: down, Parent: up, Function: "child", PID: 11, State: model.Finished, Created: at(20).UnixNano(),
 			Started: at(30).UnixNano(), Ended: at(40).UnixNano(),
 		},
 		{
-			Task: up, Function: "parent", PID: 10, State: raygo.Finished, Created: at(0).UnixNano(),
+			Task: up, Function: "parent", PID: 10, State: model.Finished, Created: at(0).UnixNano(),
 			Started: at(10).UnixNano(), Ended: at(50).UnixNano(),
 		},
-		{Task: never, Function: "never ran", State: raygo.Failed, Created: at(0).UnixNano(), Ended: at(50).UnixNano()},
+		{Task: never, Function: "never ran", State: model.Failed, Created: at(0).UnixNano(), Ended: at(50).UnixNano()},
 	}
 	spans := []history.Span{{Note: ipc.Note{Task: up, Span: "part", Start: at(15), End: at(25)}, PID: 10}}
 	events := Trace(born, ended, spans)

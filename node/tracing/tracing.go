@@ -13,7 +13,7 @@ import (
 	"math/rand/v2"
 	"os"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/otlp"
@@ -54,14 +54,14 @@ func New(peer, version string, log *slog.Logger) *Tracer {
 // later, by the exporter.
 func (t *Tracer) Attempt(e *msg.Ended, cl *history.Class) {
 	in := ipc.SpanOf(e.Args)
-	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != raygo.CodePeerDied {
+	if !in.Sampled || cl.Def.Options.NoEvents || e.Peer != "" && e.Failure.Code != model.CodePeerDied {
 		return
 	}
 	var r history.Attempt
 	r.Fill(e, cl)
 	r.Failure = nil // it can be large
 	why, kind := "", ""
-	if e.State == raygo.Failed {
+	if e.State == model.Failed {
 		kind = e.Failure.Code.String()
 		if f := history.FailureOf(&e.Failure); f != nil { // a worker may send bytes that do not decode
 			why = otlp.Clip(f.Error())

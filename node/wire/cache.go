@@ -1,6 +1,6 @@
 package wire
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // OpCache has a CacheAsk as its Body.
 const OpCache Op = 40
@@ -27,7 +27,7 @@ type CacheLoad struct {
 	Key CacheKey `cbor:"1,keyasint"`
 	// CID is that of the CacheHit. Another result may have replaced that one meanwhile.
 	CID  string       `cbor:"2,keyasint,omitempty"`
-	Task raygo.TaskID `cbor:"3,keyasint"`
+	Task model.TaskID `cbor:"3,keyasint"`
 }
 
 // CacheFunction describes a function as it was when a peer last cached a result of it.
@@ -55,9 +55,9 @@ type CacheHits struct {
 type CacheHit struct {
 	// Index is the position of its key in CacheAsk.Find.
 	Index  int          `cbor:"1,keyasint,omitempty"`
-	Format raygo.Format `cbor:"2,keyasint,omitempty"`
+	Format model.Format `cbor:"2,keyasint,omitempty"`
 	Size   uint64       `cbor:"3,keyasint,omitempty"`
-	// A result of up to raygo.InlineLimit comes in Bytes. Any other has a CID.
+	// A result of up to model.InlineLimit comes in Bytes. Any other has a CID.
 	Bytes []byte `cbor:"4,keyasint,omitempty"`
 	CID   string `cbor:"5,keyasint,omitempty"`
 	// Conditions are those of the result's ipc.MemoNote.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/access"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -43,13 +43,13 @@ type Ask struct {
 type Answer struct {
 	ID      uint32         `cbor:"1,keyasint"`
 	Body    []byte         `cbor:"2,keyasint,omitempty"`
-	Failure *raygo.Failure `cbor:"3,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"3,keyasint,omitempty"`
 	More    bool           `cbor:"4,keyasint,omitempty"`
 }
 
 // ProgramAsk asks a job's owner for its program.
 type ProgramAsk struct {
-	Job      raygo.JobID `cbor:"1,keyasint"`
+	Job      model.JobID `cbor:"1,keyasint"`
 	Platform string      `cbor:"2,keyasint"` // os/arch
 	// Archive asks for the archive with this CID instead. Job is then zero.
 	Archive string `cbor:"3,keyasint,omitempty"`
@@ -74,7 +74,7 @@ type ProgramAnswer struct {
 // ShowAsk asks a job's owner to open the job at the asker, because a program there wants to attach
 // to it. A peer that does not own the job answers with what it knows.
 type ShowAsk struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 	// Actors says that the asker only wants to call the job's actors, so the job need not be
 	// detached.
 	Actors bool `cbor:"2,keyasint,omitempty"`
@@ -107,7 +107,7 @@ type ShowAnswer struct {
 
 // JobNews says how a detached job or its program ended. One of Driver, Row and ShortLog is set.
 type JobNews struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 
 	// Driver is the encoded ipc.Goodbye of a program that has ended. Row is the encoded ipc.JobRow
 	// of a job that has ended.
@@ -119,8 +119,8 @@ type JobNews struct {
 
 // SafeAsk asks the owner of a detached job whether a driver may leave.
 type SafeAsk struct {
-	Job  raygo.JobID  `cbor:"1,keyasint"`
-	Proc raygo.ProcID `cbor:"2,keyasint"`
+	Job  model.JobID  `cbor:"1,keyasint"`
+	Proc model.ProcID `cbor:"2,keyasint"`
 }
 
 // SafeAnswer answers a SafeAsk.
@@ -183,20 +183,20 @@ type SoleAnswer struct {
 // Log carries output of a job's workers to the job's owner, and from there to peers
 // where drivers of the job are. Body is an ipc.Log.
 type Log struct {
-	Job  raygo.JobID `cbor:"1,keyasint"`
+	Job  model.JobID `cbor:"1,keyasint"`
 	Body []byte      `cbor:"2,keyasint"`
 }
 
 // ReadsLogs tells the owner of a job whether the sender has drivers that read its output.
 type ReadsLogs struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Reads bool        `cbor:"2,keyasint,omitempty"`
 }
 
 // PauseLogs asks an executor to let a job's tasks wait when they print, since a driver is behind. It
 // lapses unless it is repeated. A peer that does not know it goes on, and the owner drops lines.
 type PauseLogs struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Pause bool        `cbor:"2,keyasint,omitempty"`
 }
 
@@ -291,7 +291,7 @@ type Script struct {
 // Memo tells a follower of a job that a task makes a memoized call. Without a Value its result is not
 // known yet.
 type Memo struct {
-	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Task  model.TaskID `cbor:"1,keyasint"`
 	Key   [32]byte     `cbor:"2,keyasint"`
 	Value msg.Value    `cbor:"3,keyasint"`
 }

@@ -5,7 +5,7 @@ package wire
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -221,7 +221,7 @@ func (r *fastReader) directAnswers(m *msg.DirectAnswers) {
 				r.taskResult(&m.Results[i])
 			}
 		case 6:
-			m.Publish = make([]raygo.TaskID, r.count(21))
+			m.Publish = make([]model.TaskID, r.count(21))
 			for i := range m.Publish {
 				r.fill(m.Publish[i][:])
 			}
@@ -369,7 +369,7 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 		case 13:
 			m.Carry = r.bool()
 		case 14:
-			m.Pipeline = unsigned[raygo.ProcID](r)
+			m.Pipeline = unsigned[model.ProcID](r)
 		case 15:
 			m.Follows = r.bool()
 		case 16:
@@ -471,7 +471,7 @@ func (r *fastReader) taskResult(m *msg.TaskResult) {
 		case 2:
 			m.Award = unsigned[uint32](r)
 		case 3:
-			m.Status = unsigned[raygo.Status](r)
+			m.Status = unsigned[model.Status](r)
 		case 4:
 			m.Run = signed[time.Duration](r)
 		case 5:
@@ -482,9 +482,9 @@ func (r *fastReader) taskResult(m *msg.TaskResult) {
 				r.outcome(&m.Outcomes[i])
 			}
 		case 8:
-			m.Cancel = unsigned[raygo.CancelOutcome](r)
+			m.Cancel = unsigned[model.CancelOutcome](r)
 		case 9:
-			m.Missing = make([]raygo.ObjectID, r.count(25))
+			m.Missing = make([]model.ObjectID, r.count(25))
 			for i := range m.Missing {
 				r.fill(m.Missing[i][:])
 			}
@@ -713,7 +713,7 @@ func (r *fastReader) source(m *msg.Source) {
 		case 2:
 			m.Size = unsigned[uint64](r)
 		case 3:
-			m.Format = unsigned[raygo.Format](r)
+			m.Format = unsigned[model.Format](r)
 		case 4:
 			m.CID = r.text()
 		case 5:
@@ -756,7 +756,7 @@ func (r *fastReader) outcome(m *msg.Outcome) {
 		case 2:
 			r.value(&m.Value)
 		case 3:
-			m.Nested = make([]raygo.ObjectID, r.count(25))
+			m.Nested = make([]model.ObjectID, r.count(25))
 			for i := range m.Nested {
 				r.fill(m.Nested[i][:])
 			}
@@ -803,9 +803,9 @@ func (r *fastReader) value(m *msg.Value) {
 		case 1:
 			m.Kind = unsigned[msg.ValueKind](r)
 		case 2:
-			m.Format = unsigned[raygo.Format](r)
+			m.Format = unsigned[model.Format](r)
 		case 3:
-			m.Code = unsigned[raygo.Code](r)
+			m.Code = unsigned[model.Code](r)
 		case 4:
 			m.Bytes = r.bytes()
 		case 6:

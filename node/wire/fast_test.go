@@ -12,7 +12,7 @@ import (
 	"time"
 	"unsafe"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -103,12 +103,12 @@ func (d *dice) text() string {
 func (d *dice) rare() bool { return d.allowRare && d.IntN(12) == 0 }
 
 // failure is one now and then.
-func (d *dice) failure() *raygo.Failure {
+func (d *dice) failure() *model.Failure {
 	if !d.rare() {
 		return nil
 	}
 	d.neither++
-	return raygo.Fail(raygo.CodePeerDied, "it died")
+	return model.Fail(model.CodePeerDied, "it died")
 }
 
 // list is nil, empty, short, or now and then longer than a head of one byte says.
@@ -127,12 +127,12 @@ func list[T any](d *dice, one func() T) []T {
 	return l
 }
 
-func (d *dice) object() (o raygo.ObjectID) { d.id(o[:]); return o }
+func (d *dice) object() (o model.ObjectID) { d.id(o[:]); return o }
 
 func (d *dice) value() (v msg.Value) {
 	if d.maybe() {
 		v = msg.Value{
-			Kind: msg.ValueKind(d.number()), Format: raygo.Format(d.number()), Code: raygo.Code(d.number()),
+			Kind: msg.ValueKind(d.number()), Format: model.Format(d.number()), Code: model.Code(d.number()),
 			Bytes: d.bytes(), Failure: d.failure(), Size: d.number(), Parts: uint32(d.number()), Store: d.object(),
 		}
 	}
@@ -148,7 +148,7 @@ func (d *dice) assigned() (a msg.Assigned) {
 		Values: list(d, func() msg.Resolved { return msg.Resolved{ID: d.object(), Value: d.value()} }),
 		Sources: list(d, func() msg.Source {
 			return msg.Source{
-				Object: d.object(), Size: d.number(), Format: raygo.Format(d.number()), CID: d.text(),
+				Object: d.object(), Size: d.number(), Format: model.Format(d.number()), CID: d.text(),
 				Holders: list(d, d.text),
 			}
 		}),
@@ -164,12 +164,12 @@ func (d *dice) result() (r msg.TaskResult) {
 		return r
 	}
 	r = msg.TaskResult{
-		Award: uint32(d.number()), Status: raygo.Status(d.number()), Run: time.Duration(d.signed()),
+		Award: uint32(d.number()), Status: model.Status(d.number()), Run: time.Duration(d.signed()),
 		Items: uint32(d.number()),
 		Outcomes: list(d, func() msg.Outcome {
 			return msg.Outcome{Index: uint32(d.number()), Value: d.value(), Nested: list(d, d.object)}
 		}),
-		Failure: d.failure(), Cancel: raygo.CancelOutcome(d.number()), Missing: list(d, d.object),
+		Failure: d.failure(), Cancel: model.CancelOutcome(d.number()), Missing: list(d, d.object),
 		Denied: list(d, d.text), PID: int(d.signed()),
 	}
 	d.id(r.Task[:])
@@ -414,7 +414,7 @@ func BenchmarkFast(b *testing.B) {
 	for _, n := range []int{1, 64} {
 		a, d := &msg.Assign{Class: 3}, &msg.Done{}
 		for i := range n {
-			id := raygo.NewTaskID(job, 1, uint32(i))
+			id := model.NewTaskID(job, 1, uint32(i))
 			a.Tasks = append(a.Tasks, msg.Assigned{
 				Task: id, Parent: task, Award: 1, Args: make([]byte, 16), Created: 1 << 60,
 			})

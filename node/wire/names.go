@@ -1,6 +1,6 @@
 package wire
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // NameStep is what a NameAsk is for.
 type NameStep uint8
@@ -26,7 +26,7 @@ type NameAsk struct {
 
 	// Actor is the actor or group that is to be ended. In NameList only its job matters:
 	// the names in that job's anonymous namespace are listed too.
-	Actor raygo.TaskID `cbor:"5,keyasint,omitempty"`
+	Actor model.TaskID `cbor:"5,keyasint,omitempty"`
 	// Owner is the peer that owns the job of Actor. A NameList is not complete until that peer has answered.
 	Owner string `cbor:"6,keyasint,omitempty"`
 
@@ -38,10 +38,10 @@ type NameAsk struct {
 	// of actors.
 	Group bool `cbor:"9,keyasint,omitempty"`
 	// ID finds a placement group by its ID instead of its name.
-	ID raygo.TaskID `cbor:"10,keyasint,omitempty"`
+	ID model.TaskID `cbor:"10,keyasint,omitempty"`
 
 	// Op says what NameEnd does: it is OpKillActor, OpRestartActor or OpRemoveGroup.
-	Op raygo.Op `cbor:"11,keyasint,omitempty"`
+	Op model.Op `cbor:"11,keyasint,omitempty"`
 
 	// FormerUser is a second user whose names are found too, or "". A machine that shares the cluster's names counted
 	// as a user of its own in 0.2.0, and may still have names as that user. See JobInfo.FormerUser.
@@ -69,7 +69,7 @@ type NameAnswer struct {
 
 // NamedActor is a living actor that has a name, or a placement group that is not removed.
 type NamedActor struct {
-	Actor     raygo.TaskID `cbor:"1,keyasint"`
+	Actor     model.TaskID `cbor:"1,keyasint"`
 	Namespace string       `cbor:"2,keyasint,omitempty"`
 	Name      string       `cbor:"3,keyasint,omitempty"`
 	Created   int64        `cbor:"4,keyasint,omitempty"` // Unix nanoseconds
@@ -80,6 +80,6 @@ type NamedActor struct {
 
 	// Bundles and At are set for a placement group. At has the peer of each bundle, or "" for one
 	// that has none.
-	Bundles []raygo.Bundle `cbor:"7,keyasint,omitempty"`
+	Bundles []model.Bundle `cbor:"7,keyasint,omitempty"`
 	At      []string       `cbor:"8,keyasint,omitempty"`
 }

@@ -1,6 +1,6 @@
 package wire
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // OpSurvey has a SurveyAsk as its Body. Each part of its answer is a SurveyAnswer, and the first is sent at
 // once. It goes only to peers whose links can rest.
@@ -33,7 +33,7 @@ type SurveyAnswer struct {
 type Reply struct {
 	Peer    string         `cbor:"1,keyasint"`
 	Body    []byte         `cbor:"2,keyasint,omitempty"`
-	Failure *raygo.Failure `cbor:"3,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"3,keyasint,omitempty"`
 	// Directly says that the peer must be asked without others in between. Its answer is long, or depends
 	// on who asks.
 	Directly bool `cbor:"4,keyasint,omitempty"`

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -21,18 +21,18 @@ import (
 var update = flag.Bool("update", false, "write the golden bytes anew")
 
 var (
-	job  = raygo.JobID{1, 2, 3, 4, 5, 6, 7, 8}
-	task = raygo.NewTaskID(job, raygo.ProcID(0xa1b2c3d4<<32|7), 42)
+	job  = model.JobID{1, 2, 3, 4, 5, 6, 7, 8}
+	task = model.NewTaskID(job, model.ProcID(0xa1b2c3d4<<32|7), 42)
 	obj  = task.Object(1)
 )
 
 // samples are one message of each kind with every field set that it has.
 func samples() map[Kind]any {
-	opts := raygo.DefaultOptions()
-	opts.Custom = map[string]raygo.Quantity{"b": 1, "a": 2}
+	opts := model.DefaultOptions()
+	opts.Custom = map[string]model.Quantity{"b": 1, "a": 2}
 	value := msg.Value{Kind: msg.Inline, Format: 1, Bytes: []byte("value"), Size: 5}
 	stored := msg.Value{Kind: msg.Stored, Format: 2, Size: 1 << 20, Store: obj}
-	failure := raygo.Fail(raygo.CodePeerDied, "it died")
+	failure := model.Fail(model.CodePeerDied, "it died")
 	source := msg.Source{Object: obj, Size: 1 << 20, Format: 2, CID: "bafy", Holders: []string{"p1", "p2"}}
 	return map[Kind]any{
 		KindJobOpen: &msg.JobOpen{Job: job, Info: []byte("info")},
@@ -51,9 +51,9 @@ func samples() map[Kind]any {
 		KindFree: &msg.Free{Class: 3},
 		KindDone: &msg.Done{
 			Results: []msg.TaskResult{{
-				Task: task, Award: 2, Status: raygo.StatusDied, Run: time.Millisecond, Items: 3,
-				Outcomes: []msg.Outcome{{Index: 1, Value: stored, Nested: []raygo.ObjectID{obj}}},
-				Failure:  failure, Cancel: raygo.CancelStopped, Missing: []raygo.ObjectID{obj}, Denied: []string{"p1"},
+				Task: task, Award: 2, Status: model.StatusDied, Run: time.Millisecond, Items: 3,
+				Outcomes: []msg.Outcome{{Index: 1, Value: stored, Nested: []model.ObjectID{obj}}},
+				Failure:  failure, Cancel: model.CancelStopped, Missing: []model.ObjectID{obj}, Denied: []string{"p1"},
 			}},
 			Stands: []msg.Stand{{Class: 3, Slots: 4, Running: 2, Seen: 100}},
 		},
@@ -65,15 +65,15 @@ func samples() map[Kind]any {
 		KindProcJoined:  &msg.ProcJoined{Proc: task.Proc(), Job: job},
 		KindProcLeft:    &msg.ProcLeft{Proc: task.Proc()},
 		KindSubmit: &msg.Submit{
-			Task: task, Class: 3, Proc: task.Proc(), Parent: task, Args: []byte("args"), Deps: []raygo.ObjectID{obj},
+			Task: task, Class: 3, Proc: task.Proc(), Parent: task, Args: []byte("args"), Deps: []model.ObjectID{obj},
 		},
 		KindNotify: &msg.Notify{
 			Proc: task.Proc(), Object: obj, Value: stored, Wanted: true, Mode: 1, Source: &source,
 		},
-		KindPut:     &msg.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []raygo.ObjectID{obj}},
-		KindWant:    &msg.Want{Proc: task.Proc(), Mode: 1, Objects: []raygo.ObjectID{obj}},
-		KindBorrow:  &msg.Borrow{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
-		KindRelease: &msg.Release{Proc: task.Proc(), Objects: []raygo.ObjectID{obj}, ForJob: true},
+		KindPut:     &msg.Put{Object: obj, Proc: task.Proc(), Value: value, Nested: []model.ObjectID{obj}},
+		KindWant:    &msg.Want{Proc: task.Proc(), Mode: 1, Objects: []model.ObjectID{obj}},
+		KindBorrow:  &msg.Borrow{Proc: task.Proc(), Objects: []model.ObjectID{obj}, ForJob: true},
+		KindRelease: &msg.Release{Proc: task.Proc(), Objects: []model.ObjectID{obj}, ForJob: true},
 		KindCancel: &msg.Cancel{
 			Request: 1, Proc: task.Proc(), Task: task, Force: true, Recursive: true,
 			Calls: []msg.Span{{From: 1, To: 9}}, Why: failure,
@@ -86,22 +86,22 @@ func samples() map[Kind]any {
 		},
 		KindReplicate:   &msg.Replicate{Proc: task.Proc(), Object: obj, Copies: 3},
 		KindStreamState: &msg.StreamState{Proc: task.Proc(), Task: task, Produced: 5, Ended: true, Failure: value},
-		KindCancelled:   &msg.Cancelled{Proc: task.Proc(), Request: 1, Outcome: raygo.CancelStopped},
+		KindCancelled:   &msg.Cancelled{Proc: task.Proc(), Request: 1, Outcome: model.CancelStopped},
 		KindLimits:      &msg.Limits{Proc: task.Proc(), Halt: true, Inline: 1000},
-		KindHolds:       &msg.Holds{Objects: []raygo.ObjectID{obj}},
-		KindDrops:       &msg.Drops{Objects: []raygo.ObjectID{obj}},
+		KindHolds:       &msg.Holds{Objects: []model.ObjectID{obj}},
+		KindDrops:       &msg.Drops{Objects: []model.ObjectID{obj}},
 		KindNamedAs:     &msg.NamedAs{Object: obj, CID: "bafy"},
-		KindFreeObjects: &msg.FreeObjects{Objects: []raygo.ObjectID{obj, obj}},
+		KindFreeObjects: &msg.FreeObjects{Objects: []model.ObjectID{obj, obj}},
 		KindCopyObject:  &msg.CopyObject{Source: source},
 		KindLeaving:     &msg.Leaving{},
 		KindSurvey:      &msg.Survey{Job: job, Round: 2, Patience: time.Second},
 		KindRoom: &msg.Capacity{
-			Job: job, Round: 2, Free: msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: 1}},
-			Soon: msg.Space{GPUs: []raygo.Quantity{raygo.Unit, 0}},
+			Job: job, Round: 2, Free: msg.Space{Amounts: map[string]model.Quantity{model.CPU: 1}},
+			Soon: msg.Space{GPUs: []model.Quantity{model.Unit, 0}},
 		},
 		KindReserve: &msg.Reserve{
 			Holding: msg.Holding{Group: task, Award: 3}, Patience: time.Second, Bundles: []msg.Bundle{
-				{Index: 1, Bundle: raygo.Bundle{CPU: 1, GPU: 2, Memory: 3, Custom: map[string]raygo.Quantity{"a": 4}}},
+				{Index: 1, Bundle: model.Bundle{CPU: 1, GPU: 2, Memory: 3, Custom: map[string]model.Quantity{"a": 4}}},
 			},
 		},
 		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
@@ -111,7 +111,7 @@ func samples() map[Kind]any {
 		}},
 		KindFetched:  &msg.Fetched{Task: task, Award: 3},
 		KindRollCall: &msg.RollCall{Number: 3},
-		KindPresent:  &msg.Present{Number: 3, Tasks: []raygo.TaskID{task}},
+		KindPresent:  &msg.Present{Number: 3, Tasks: []model.TaskID{task}},
 		KindClassesReleased: &msg.ClassesReleased{
 			Classes: []msg.ClassID{3, 4},
 		},
@@ -129,7 +129,7 @@ func samples() map[Kind]any {
 		}},
 		KindNumbered:   &msg.Numbered{Job: job, N: 8},
 		KindCommitted:  &msg.Committed{Job: job, Session: 3, N: 9},
-		KindAwaits:     &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []raygo.ObjectID{obj}},
+		KindAwaits:     &msg.Awaits{Job: job, Proc: task.Proc(), Objects: []model.ObjectID{obj}},
 		KindRejoin:     &msg.Rejoin{Job: job, Term: 2, Session: 3},
 		KindScriptRuns: &msg.ScriptRuns{Job: job},
 		KindProceed:    &msg.Proceed{Job: job, Tasks: []msg.Mark{{Task: task, Award: 3}}},
@@ -150,7 +150,7 @@ func samples() map[Kind]any {
 			Route: msg.Route{ID: 9, Proc: task.Proc(), Actor: task}, Ticket: 2, Incarnation: 3, Unordered: true,
 		},
 		KindRouteClass: &msg.RouteClass{Route: 9, Class: msg.ClassOf{
-			Class: 4, Job: job, Function: "f", Options: raygo.Options{Method: &raygo.MethodOptions{Group: "io"}},
+			Class: 4, Job: job, Function: "f", Options: model.Options{Method: &model.MethodOptions{Group: "io"}},
 		}},
 		KindDirectCalls: &msg.DirectCalls{
 			Job: job, Route: 9, WantsReceipt: true, Closed: true,
@@ -158,12 +158,12 @@ func samples() map[Kind]any {
 			Acks:  []msg.DirectAck{{Task: task, Done: true, Items: 2, Taken: 1, Stop: true}},
 		},
 		KindDirectAnswers: &msg.DirectAnswers{
-			Job: job, Route: 9, Received: 5, Publish: []raygo.TaskID{task}, WantsAcks: true, Closed: true, Finished: 2,
+			Job: job, Route: 9, Received: 5, Publish: []model.TaskID{task}, WantsAcks: true, Closed: true, Finished: 2,
 			Failed: 1, Items: []msg.Yielded{{Task: task, Award: msg.FirstAward, Digest: 6}},
 			Results: []msg.TaskResult{{Task: task, Award: msg.FirstAward, Outcomes: []msg.Outcome{{Index: 1}}}},
 		},
 		KindInventory: &msg.Inventory{
-			Job: job, Objects: []raygo.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
+			Job: job, Objects: []model.ObjectID{obj}, Tasks: []msg.Mark{{Task: task, Award: 3}}, Last: true,
 		},
 	}
 }
@@ -234,7 +234,7 @@ func TestEveryMessageHasAKind(t *testing.T) {
 func TestBatchesAreSplit(t *testing.T) {
 	a := &msg.Assign{Class: 3}
 	for i := range 90 {
-		a.Tasks = append(a.Tasks, msg.Assigned{Task: raygo.NewTaskID(job, 1, uint32(i)), Args: make([]byte, 100<<10)})
+		a.Tasks = append(a.Tasks, msg.Assigned{Task: model.NewTaskID(job, 1, uint32(i)), Args: make([]byte, 100<<10)})
 	}
 	var got []msg.Assigned
 	frames := 0
@@ -378,7 +378,7 @@ func BenchmarkAssign(b *testing.B) {
 	a := &msg.Assign{Class: 3}
 	for i := range 64 {
 		a.Tasks = append(a.Tasks, msg.Assigned{
-			Task: raygo.NewTaskID(job, 1, uint32(i)), Award: 1, Args: make([]byte, 64), Created: 1 << 60,
+			Task: model.NewTaskID(job, 1, uint32(i)), Award: 1, Args: make([]byte, 64), Created: 1 << 60,
 		})
 	}
 	for b.Loop() {

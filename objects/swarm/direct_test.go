@@ -9,12 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
 // made stores an object and returns a wish to fetch it directly.
-func (m *member) made(id raygo.ObjectID, b []byte) Want {
+func (m *member) made(id model.ObjectID, b []byte) Want {
 	w := m.put(id, b)
 	w.Direct = true
 	w.Maker = m.name

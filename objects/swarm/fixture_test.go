@@ -14,13 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
-var testJob = raygo.JobID{1, 2, 3}
+var testJob = model.JobID{1, 2, 3}
 
-func object(n uint32) raygo.ObjectID { return raygo.NewTaskID(testJob, 1, n).Object(0) }
+func object(n uint32) model.ObjectID { return model.NewTaskID(testJob, 1, n).Object(0) }
 
 // content is n bytes that depend on the seed.
 func content(seed uint32, n int) []byte {
@@ -173,7 +173,7 @@ func (w *world) kill(m *member) {
 }
 
 // put stores an object and returns a wish for it.
-func (m *member) put(id raygo.ObjectID, b []byte) Want {
+func (m *member) put(id model.ObjectID, b []byte) Want {
 	m.w.t.Helper()
 	_, allocErr := m.store.Alloc(context.Background(), id, uint64(len(b)))
 	_, writeErr := m.store.WriteUnsealed(id, b, 0)
@@ -202,7 +202,7 @@ func (m *member) mustFetch(w Want, want []byte) Result {
 	return res
 }
 
-func (m *member) check(id raygo.ObjectID, want []byte) {
+func (m *member) check(id model.ObjectID, want []byte) {
 	m.w.t.Helper()
 	if err := m.differs(id, want); err != nil {
 		m.w.t.Fatal(err)
@@ -210,7 +210,7 @@ func (m *member) check(id raygo.ObjectID, want []byte) {
 }
 
 // differs says what is wrong with a visible object.
-func (m *member) differs(id raygo.ObjectID, want []byte) error {
+func (m *member) differs(id model.ObjectID, want []byte) error {
 	info, ok := m.store.Info(id)
 	if !ok {
 		return fmt.Errorf("%s: object is not in the store", m.name)
@@ -227,7 +227,7 @@ func (m *member) differs(id raygo.ObjectID, want []byte) error {
 }
 
 // gone checks that nothing of an object is left, not even its room.
-func (m *member) gone(id raygo.ObjectID) {
+func (m *member) gone(id model.ObjectID) {
 	m.w.t.Helper()
 	if info, ok := m.store.Info(id); ok {
 		m.w.t.Errorf("%s: an object that was not fetched is there: %+v", m.name, info)

@@ -5,17 +5,17 @@ import (
 	"fmt"
 
 	"github.com/ipfs/go-cid"
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Key names what to fetch: an object by its ID or, if that is zero, a file by its CID.
 type Key struct {
-	Object raygo.ObjectID
+	Object model.ObjectID
 	CID    cid.Cid
 }
 
 // ObjectKey names an object.
-func ObjectKey(id raygo.ObjectID) Key { return Key{Object: id} }
+func ObjectKey(id model.ObjectID) Key { return Key{Object: id} }
 
 // FileKey names a file, such as a program, by content.
 func FileKey(c cid.Cid) Key { return Key{CID: c} }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ipfs/go-cid"
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -100,7 +100,7 @@ func (r *reader) key() (k Key) {
 			r.fail("an object ID of another length")
 			return k
 		}
-		k.Object = raygo.ObjectID(b)
+		k.Object = model.ObjectID(b)
 	case keyCID:
 		c, err := cid.Cast(b)
 		if err != nil {

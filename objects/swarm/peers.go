@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Bounds on what is remembered of peers.
@@ -183,7 +183,7 @@ func (s *Swarm) tidy(now time.Time) {
 	}
 	s.ledger.tidy(now)
 	s.uploads.tidy(now)
-	maps.DeleteFunc(s.lastServed, func(_ raygo.JobID, at time.Time) bool { return now.Sub(at) > uploadIdle })
+	maps.DeleteFunc(s.lastServed, func(_ model.JobID, at time.Time) bool { return now.Sub(at) > uploadIdle })
 }
 
 // errIdle ends a session that was unused for Config.Idle. The holder may be dialled again at once.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // progressBytes is the part of a block that counts as progress. It tells a slow link from a holder that drips.
@@ -36,7 +36,7 @@ func (f *flight) isArriving(now time.Time) bool {
 }
 
 // noteServed records that a block of an object is about to be sent.
-func (s *Swarm) noteServed(id raygo.ObjectID) {
+func (s *Swarm) noteServed(id model.ObjectID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastServed[id.Job()] = time.Now()
@@ -44,7 +44,7 @@ func (s *Swarm) noteServed(id raygo.ObjectID) {
 
 // LastServed returns when this peer last began to send a block of one of a job's objects. It may return the zero time
 // if that was over a minute ago.
-func (s *Swarm) LastServed(job raygo.JobID) time.Time {
+func (s *Swarm) LastServed(job model.JobID) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lastServed[job]

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -90,7 +90,7 @@ func TestNoRoom(t *testing.T) {
 	data := content(1, someBlocks)
 	want := a.put(object(1), data)
 	b.put(object(2), content(2, 8<<20))
-	if _, err := b.store.Pin(t.Context(), []raygo.ObjectID{object(2)}); err != nil {
+	if _, err := b.store.Pin(t.Context(), []model.ObjectID{object(2)}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := b.Fetch(testContext(t), want); !errors.Is(err, objects.ErrStoreFull) {
@@ -173,7 +173,7 @@ func TestAPeerServesWhatItHasSoFar(t *testing.T) {
 	whole := make(chan error, 1)
 	go func() { _, err := c.Fetch(testContext(t), viaB); whole <- err }()
 	eventually(t, "the first half at c", func() bool { return c.Stats().Totals.BlocksIn == 6 })
-	if _, ok := c.store.TryPin([]raygo.ObjectID{want.Object}); ok {
+	if _, ok := c.store.TryPin([]model.ObjectID{want.Object}); ok {
 		t.Error("half an object is visible")
 	}
 	close(gate)

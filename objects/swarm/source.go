@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -19,9 +19,9 @@ var errNoBlock = errors.New("no such block here")
 // Saved is a place outside the Store that has whole objects.
 type Saved interface {
 	// Manifest describes an object, if it is there.
-	Manifest(id raygo.ObjectID) (objects.Manifest, bool)
+	Manifest(id model.ObjectID) (objects.Manifest, bool)
 	// Block reads a verified block into b, and returns its length.
-	Block(id raygo.ObjectID, i int, b []byte) (int, error)
+	Block(id model.ObjectID, i int, b []byte) (int, error)
 }
 
 // place is where a peer has what it is asked for.

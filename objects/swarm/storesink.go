@@ -6,20 +6,20 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
 // storeSink writes a draft, so that a task may make the object here meanwhile.
 type storeSink struct {
 	store *objects.Store
-	id    raygo.ObjectID
-	draft raygo.ObjectID
+	id    model.ObjectID
+	draft model.ObjectID
 	size  atomic.Uint64 // of the draft; 0 before there is one
 }
 
 // StoreSink writes an object into the store. The object is invisible until Commit.
-func StoreSink(s *objects.Store, id raygo.ObjectID) Sink {
+func StoreSink(s *objects.Store, id model.ObjectID) Sink {
 	return &storeSink{store: s, id: id, draft: s.Draft(id.Job())}
 }
 
@@ -78,7 +78,7 @@ func (k *storeSink) Commit(m objects.Manifest, pins int) error {
 func (k *storeSink) Abort() { k.store.Abort(k.draft) }
 
 func (k *storeSink) pin(ctx context.Context) error {
-	_, err := k.store.Pin(ctx, []raygo.ObjectID{k.id})
+	_, err := k.store.Pin(ctx, []model.ObjectID{k.id})
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -38,7 +38,7 @@ type Swarm struct {
 	serving int
 	count   Counters
 	// lastServed has the jobs whose objects were served within uploadIdle.
-	lastServed map[raygo.JobID]time.Time
+	lastServed map[model.JobID]time.Time
 }
 
 // maxSending is how many blocks are sent at a time, to all peers together.
@@ -54,7 +54,7 @@ func New(cfg Config) (*Swarm, error) {
 		verify: make(slots, 2*runtime.NumCPU()), send: make(slots, maxSending),
 	}
 	s.budget.limit = s.cfg.InFlight
-	s.lastServed = map[raygo.JobID]time.Time{}
+	s.lastServed = map[model.JobID]time.Time{}
 	s.uploads.byCID = map[cid.Cid]*upload{}
 	s.files = newFileShelf(s.cfg.Programs)
 	s.base, s.stop = context.WithCancel(context.Background())

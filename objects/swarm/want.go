@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ipfs/go-cid"
-	"github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -38,7 +38,7 @@ const (
 // Want describes an object or a program to fetch.
 type Want struct {
 	// Object is the object to fetch. If it is zero, CID names a program.
-	Object raygo.ObjectID
+	Object model.ObjectID
 	// CID is the name by content, undefined if an object's is not known yet.
 	CID cid.Cid
 	// Size is the exact size in bytes. For a program it may be 0: unknown.

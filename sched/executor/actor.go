@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -54,8 +54,8 @@ func (cl *Class) suits(w *worker) bool {
 	if cl.opts.Actor == nil {
 		return w.calls == 0 || !cl.needsNewWorker()
 	}
-	imports := w.startedFor.opts.Env[raygo.ImportsVariable]
-	return w.calls == 0 && (imports == "" || imports == cl.opts.Env[raygo.ImportsVariable])
+	imports := w.startedFor.opts.Env[model.ImportsVariable]
+	return w.calls == 0 && (imports == "" || imports == cl.opts.Env[model.ImportsVariable])
 }
 
 // becomeActor takes the worker out of the pool, once it has been sent a constructor.
@@ -74,9 +74,9 @@ func (h *actor) holdsDrain() bool {
 }
 
 // actorID is the actor that the worker is; zero for a worker of the pool.
-func (w *worker) actorID() raygo.TaskID {
+func (w *worker) actorID() model.TaskID {
 	if w.actor == nil {
-		return raygo.TaskID{}
+		return model.TaskID{}
 	}
 	return w.actor.creation.Task
 }
@@ -97,7 +97,7 @@ const maxCallers = 32
 
 // Callers returns running calls of a worker's actor, one for each calling process and at most
 // maxCallers. Within a concurrency group the latest comes first.
-func (x *Executor) Callers(id msg.WorkerID) (calls []raygo.TaskID) {
+func (x *Executor) Callers(id msg.WorkerID) (calls []model.TaskID) {
 	w := x.workers[id]
 	if w == nil || w.actor == nil {
 		return nil
@@ -164,8 +164,8 @@ func (cl *Class) Call(to msg.Mark, call *msg.Assigned) {
 // Undeliverable is the report of a call that a peer cannot pass to its actor.
 func Undeliverable(self string, call *msg.Assigned) msg.TaskResult {
 	return msg.TaskResult{
-		Task: call.Task, Award: call.Award, Status: raygo.StatusDied,
-		Failure: raygo.Fail(raygo.CodeActorUnavailable, "peer %s has no such actor, or cannot queue the call", self),
+		Task: call.Task, Award: call.Award, Status: model.StatusDied,
+		Failure: model.Fail(model.CodeActorUnavailable, "peer %s has no such actor, or cannot queue the call", self),
 	}
 }
 
@@ -186,10 +186,10 @@ func (h *actor) group(a *attempt) *concurrencyGroup {
 // room.
 func (h *actor) execute(a *attempt) {
 	g := h.group(a)
-	a.state = raygo.SubmittedToWorker
+	a.state = model.SubmittedToWorker
 	g.calls = append(g.calls, a)
 	if len(g.calls) <= g.limit {
-		a.state, a.started = raygo.Running, h.w.x.step.Now.UnixNano()
+		a.state, a.started = model.Running, h.w.x.step.Now.UnixNano()
 	}
 	if len(g.calls) == g.limit+1 { // It is the first to wait for the others: see also yield.
 		for _, running := range g.calls[:g.limit] {
@@ -202,7 +202,7 @@ func (h *actor) execute(a *attempt) {
 
 // find returns the creation task or the call that the worker speaks of, or nil if the news is
 // stale.
-func (h *actor) find(task raygo.TaskID, mark uint32) *attempt {
+func (h *actor) find(task model.TaskID, mark uint32) *attempt {
 	for _, g := range h.groups {
 		for _, a := range g.calls {
 			if a.Task == task && a.mark == mark {
@@ -219,7 +219,7 @@ func (h *actor) find(task raygo.TaskID, mark uint32) *attempt {
 // remove takes a call off the actor.
 func (h *actor) remove(a *attempt) {
 	a.unpin()
-	if a.state == raygo.PendingArgsFetch {
+	if a.state == model.PendingArgsFetch {
 		h.fetching = without(h.fetching, a)
 		return
 	}
@@ -229,8 +229,8 @@ func (h *actor) remove(a *attempt) {
 	} else {
 		g.calls = without(g.calls, a)
 	}
-	if len(g.calls) >= g.limit && g.calls[g.limit-1].state != raygo.Running {
-		g.calls[g.limit-1].state, g.calls[g.limit-1].started = raygo.Running, h.w.x.step.Now.UnixNano()
+	if len(g.calls) >= g.limit && g.calls[g.limit-1].state != model.Running {
+		g.calls[g.limit-1].state, g.calls[g.limit-1].started = model.Running, h.w.x.step.Now.UnixNano()
 	}
 }
 
@@ -280,7 +280,7 @@ func (x *Executor) atActor(id msg.WorkerID, do func(*actor)) bool {
 
 // atFetchingCall calls do if an attempt is an actor's call that fetches its arguments, and reports
 // whether it is.
-func (x *Executor) atFetchingCall(task raygo.TaskID, mark uint32, do func(*actor, *attempt)) bool {
+func (x *Executor) atFetchingCall(task model.TaskID, mark uint32, do func(*actor, *attempt)) bool {
 	a := x.fetching(task, mark)
 	if a == nil || a.worker.actor == nil {
 		return false
@@ -304,7 +304,7 @@ func (h *actor) yield(e *msg.Yield) {
 	item := e.Report(a.Award)
 	if a == h.creation {
 		if a.guest {
-			a.record(raygo.Finished, msg.Value{}, nil)
+			a.record(model.Finished, msg.Value{}, nil)
 		}
 		a.serves, item.PID = true, h.w.pid
 		a.class.job.serving++
@@ -326,16 +326,16 @@ func (h *actor) result(e *msg.Result) {
 		x.host.Discard(e.Task, e.Outcomes)
 	case a == h.creation:
 		h.ended(e)
-	case e.Status == raygo.StatusNotStarted && a.cancelled:
+	case e.Status == model.StatusNotStarted && a.cancelled:
 		h.dropUnbegun(a)
-	case e.Status == raygo.StatusNotStarted: // the actor is ending, and the call will fail with the cause
+	case e.Status == model.StatusNotStarted: // the actor is ending, and the call will fail with the cause
 	default:
 		h.remove(a)
 		ran := a.ran(e.Run)
 		if a.over || a.cancelled {
 			results, state := msg.CutCheckpoint(e.Outcomes)
 			x.host.Discard(e.Task, results)
-			r := msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped}
+			r := msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelStopped}
 			if state != nil { // What the call has changed stays.
 				r.Outcomes = e.Outcomes[len(results):]
 			}
@@ -351,30 +351,30 @@ func (h *actor) result(e *msg.Result) {
 func (h *actor) dropUnbegun(a *attempt) {
 	h.remove(a)
 	a.started = 0
-	a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
+	a.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelNeverStarted})
 }
 
 // ended handles the Result of the creation task: the constructor has failed, or the actor has ended
 // in order.
 func (h *actor) ended(e *msg.Result) {
 	x, creation := h.w.x, h.creation
-	switch failed := e.Status == raygo.StatusFailed || e.Status == raygo.StatusRetry; {
+	switch failed := e.Status == model.StatusFailed || e.Status == model.StatusRetry; {
 	case creation.over || creation.cancelled:
 		x.host.Discard(e.Task, e.Outcomes)
-		creation.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+		creation.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelStopped})
 	case failed && creation.serves:
-		creation.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes})
+		creation.end(msg.TaskResult{Status: model.StatusFailed, Outcomes: e.Outcomes})
 	case failed:
-		r := msg.TaskResult{Status: raygo.StatusFailed, Outcomes: e.Outcomes}
+		r := msg.TaskResult{Status: model.StatusFailed, Outcomes: e.Outcomes}
 		if e.Refusal != nil {
 			r.Failure = creation.class.noteHealth(e)
 		}
 		creation.end(r)
 	default:
 		x.host.Discard(e.Task, e.Outcomes)
-		why := msg.Fail(raygo.Fail(raygo.CodeActorDied, "its worker stopped it unexpectedly"))
+		why := msg.Fail(model.Fail(model.CodeActorDied, "its worker stopped it unexpectedly"))
 		why.Failure.TaskID = creation.Task.String()
-		creation.end(msg.TaskResult{Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
+		creation.end(msg.TaskResult{Status: model.StatusFailed, Outcomes: []msg.Outcome{{Value: why}}})
 	}
 	if h.w.state != stopping {
 		h.w.stop(false)
@@ -387,13 +387,13 @@ func (h *actor) stop(a *attempt, force bool) {
 	switch {
 	case a == h.creation && force:
 		w.stop(true)
-	case a.state == raygo.PendingArgsFetch:
+	case a.state == model.PendingArgsFetch:
 		h.dropUnbegun(a)
 		h.advance(a.pipeline())
 	default:
 		x.step.Emit(&msg.Stop{Worker: w.id, Task: a.Task, Award: a.mark})
 		if a == h.creation {
-			x.step.AfterIf(raygo.ActorShutdown, w.executes, func() { w.stop(true) })
+			x.step.AfterIf(model.ActorShutdown, w.executes, func() { w.stop(true) })
 		}
 	}
 }
@@ -414,22 +414,22 @@ func (h *actor) gone(e *msg.WorkerGone) {
 	}
 	for _, a := range unbegun {
 		if a.class.opts.MaxRetries != 0 || creation.class.opts.Checkpoints() {
-			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+			a.end(msg.TaskResult{Status: model.StatusNotStarted})
 		}
 	}
 	w.queue, w.state = nil, stopping
 	creation.release()
 	if creation.over || creation.cancelled {
-		creation.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+		creation.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelStopped})
 	} else {
 		f := *w.causeOfDeath(creation, e)
 		f.PID, f.Message = w.pid, f.Message+", at peer "+x.cfg.Self
-		creation.end(msg.TaskResult{Status: raygo.StatusDied, Failure: &f})
+		creation.end(msg.TaskResult{Status: model.StatusDied, Failure: &f})
 	}
-	why := raygo.Fail(raygo.CodeActorUnavailable, "the process of its actor has ended")
+	why := model.Fail(model.CodeActorUnavailable, "the process of its actor has ended")
 	for _, a := range calls {
 		a.unpin()
-		a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: why})
+		a.end(msg.TaskResult{Status: model.StatusDied, Failure: why})
 	}
 	x.host.Detach(w.proc)
 	x.actors = without(x.actors, w)

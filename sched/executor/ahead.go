@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -105,7 +105,7 @@ func (cl *Class) isTrusted() bool { return cl.successes >= trustedRuns }
 
 // takesAhead reports whether more tasks may be queued behind the one that the worker runs.
 func (w *worker) takesAhead() bool {
-	return !w.noAhead && w.state == busy && w.queue[0].state == raygo.Running && w.maxCalls == 0
+	return !w.noAhead && w.state == busy && w.queue[0].state == model.Running && w.maxCalls == 0
 }
 
 // isWantedAbove reports whether a task with a higher priority than the entry's waits for another worker's start, and

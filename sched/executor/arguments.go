@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // fetch asks the peer to bring the attempt's stored arguments here, and to keep them until unpin.
 func (a *attempt) fetch() {
-	a.state, a.pinned = raygo.PendingArgsFetch, true
+	a.state, a.pinned = model.PendingArgsFetch, true
 	a.class.x.step.Emit(&msg.Fetch{Task: a.Task, Award: a.mark, Objects: a.stored, Sources: a.Sources})
 }
 
@@ -22,9 +22,9 @@ func (a *attempt) unpin() {
 }
 
 // fetching finds the attempt that a Fetch was for; nil if the news is stale.
-func (x *Executor) fetching(task raygo.TaskID, mark uint32) *attempt {
+func (x *Executor) fetching(task model.TaskID, mark uint32) *attempt {
 	if j := x.jobs[task.Job()]; j != nil {
-		if a := j.attempts[task]; a != nil && a.mark == mark && a.state == raygo.PendingArgsFetch {
+		if a := j.attempts[task]; a != nil && a.mark == mark && a.state == model.PendingArgsFetch {
 			return a
 		}
 	}
@@ -54,6 +54,6 @@ func (x *Executor) argsFailed(e *msg.ArgsFailed) {
 }
 
 func fetchFailure(e *msg.ArgsFailed) msg.TaskResult {
-	f := cmp.Or(e.Failure, raygo.Fail(raygo.CodeObjectLost, "its arguments could not be fetched"))
-	return msg.TaskResult{Status: raygo.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied}
+	f := cmp.Or(e.Failure, model.Fail(model.CodeObjectLost, "its arguments could not be fetched"))
+	return msg.TaskResult{Status: model.StatusDied, Failure: f, Missing: e.Missing, Denied: e.Denied}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -23,7 +23,7 @@ type attempt struct {
 	class *Class
 	// ticket is the attempt's element in its class's queue, where it waits for a slot.
 	ticket ready.Ticket
-	state  raygo.TaskState
+	state  model.TaskState
 
 	// worker has the attempt in its queue, or is the actor that it calls. It is nil before that,
 	// also while the attempt is bound to a worker that starts.
@@ -33,7 +33,7 @@ type attempt struct {
 	lead *lead
 
 	// stored are the arguments whose bytes must be fetched before the task can run.
-	stored []raygo.ObjectID
+	stored []model.ObjectID
 
 	// weight is what its arguments cost while it waits on a worker: see aheadWeight.
 	weight uint64
@@ -103,7 +103,7 @@ func (cl *Class) newAttempt() *attempt {
 // same task.
 func (a *attempt) admit() {
 	j := a.class.job
-	a.state, a.mark = raygo.PendingNodeAssignment, a.Award
+	a.state, a.mark = model.PendingNodeAssignment, a.Award
 	if a.class.isPrivate() { // A task that was given back returns under the same award.
 		j.x.privateAttempts++
 		a.mark += uint32(j.x.privateAttempts)
@@ -173,7 +173,7 @@ func (w *worker) execute(a *attempt) {
 
 // dispatch sends an attempt to the worker's process.
 func (w *worker) dispatch(a *attempt) {
-	a.state = raygo.SubmittedToWorker
+	a.state = model.SubmittedToWorker
 	if w.queue[0] == a {
 		w.begin()
 	}
@@ -193,7 +193,7 @@ func (w *worker) send(a *attempt) {
 // begin notes that the first attempt of the worker's queue runs now.
 func (w *worker) begin() {
 	x, a := w.x, w.queue[0]
-	a.state, a.started = raygo.Running, x.step.Now.UnixNano()
+	a.state, a.started = model.Running, x.step.Now.UnixNano()
 	w.noAhead, w.recalled = false, false
 	a.killSoon()
 	w.deadline = time.Time{}
@@ -206,11 +206,11 @@ func (w *worker) begin() {
 // watchDeadline kills a worker whose attempt runs past its deadline. One timer serves many attempts.
 func (w *worker) watchDeadline() {
 	switch x, at := w.x, w.deadline; {
-	case at.IsZero() || len(w.queue) == 0 || w.queue[0].state < raygo.Running || w.job.ended:
+	case at.IsZero() || len(w.queue) == 0 || w.queue[0].state < model.Running || w.job.ended:
 	case !x.step.Now.Before(at):
 		limit := w.queue[0].class.opts.Timeout
-		w.killedFor = raygo.Fail(raygo.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
-		w.killedFor.Reason = raygo.ReasonKilled
+		w.killedFor = model.Fail(model.CodeTaskTimeout, "ran longer than %s and ignored its context", limit)
+		w.killedFor.Reason = model.ReasonKilled
 		w.stop(true)
 	case !w.alarm.After(x.step.Now) || at.Before(w.alarm):
 		w.alarm = at
@@ -286,13 +286,13 @@ func (a *attempt) giveBack() {
 	a.worker, a.started = nil, 0
 	switch {
 	case a.cancelled:
-		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted})
+		a.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelNeverStarted})
 	case a.guest && !a.class.isPrivate():
 		a.mark++
 		a.class.enqueue(a, true)
 		a.class.reportSlotsLater() // Its owner may have room for it elsewhere.
 	default:
-		a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+		a.end(msg.TaskResult{Status: model.StatusNotStarted})
 	}
 }
 
@@ -311,11 +311,11 @@ func (a *attempt) end(r msg.TaskResult) {
 	if a.guest {
 		a.class.reportSlotsLater()
 		switch r.Status {
-		case raygo.StatusNotStarted:
-		case raygo.StatusOK:
-			a.record(raygo.Finished, msg.Value{}, nil)
+		case model.StatusNotStarted:
+		case model.StatusOK:
+			a.record(model.Finished, msg.Value{}, nil)
 		default:
-			a.record(raygo.Failed, failureOf(&r), &r)
+			a.record(model.Failed, failureOf(&r), &r)
 		}
 	}
 	a.class.x.host.Report(r) // It may ask which process has the attempt.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,7 +21,7 @@ const (
 // blocked lends the CPU of a task that waits. The worker has dropped what was sent ahead.
 func (x *Executor) blocked(e *msg.Blocked) {
 	a := x.onWorker(e.Worker, e.Task, e.Award)
-	if a == nil || a.worker.state != busy || a.state < raygo.Running {
+	if a == nil || a.worker.state != busy || a.state < model.Running {
 		return
 	}
 	w := a.worker
@@ -40,9 +40,9 @@ func (x *Executor) blocked(e *msg.Blocked) {
 	if a.guest && !e.InRoom && !w.paused {
 		w.awaitChild()
 	}
-	a.state = raygo.RunningInGet
+	a.state = model.RunningInGet
 	if e.InWait || e.InRoom {
-		a.state = raygo.RunningInWait
+		a.state = model.RunningInWait
 	}
 }
 
@@ -107,7 +107,7 @@ func (a *attempt) takeCPUBack() bool {
 }
 
 // cpuForTasks is the CPU of a ledger that neither bundles nor actors hold, so that waiting can bring it.
-func (x *Executor) cpuForTasks(l *ledger) raygo.Quantity {
+func (x *Executor) cpuForTasks(l *ledger) model.Quantity {
 	left := l.unbundled.free[cpu]
 	for _, w := range x.actors {
 		if slot := &w.actor.creation.slot; slot.ledger == l && w.state != stopping {
@@ -145,11 +145,11 @@ func (a *attempt) goOn() {
 	w.state, w.noAhead = busy, true
 	setCounted(&w.awaitsStore, &w.x.storeWaiters, false)
 	a.class.workers = append(a.class.workers, w)
-	if a.state == raygo.PendingArgsFetch {
+	if a.state == model.PendingArgsFetch {
 		w.execute(a)
 		return
 	}
-	a.state = raygo.Running
+	a.state = model.Running
 	w.x.step.Emit(&msg.Resume{Worker: w.id, Task: a.Task, Award: a.mark})
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -60,7 +60,7 @@ type request struct {
 }
 
 // group returns the record of a placement group, and makes it if need be.
-func (x *Executor) group(id raygo.TaskID) *placementGroup {
+func (x *Executor) group(id model.TaskID) *placementGroup {
 	if x.groups[id] == nil {
 		x.groups[id] = &placementGroup{}
 	}
@@ -68,7 +68,7 @@ func (x *Executor) group(id raygo.TaskID) *placementGroup {
 }
 
 // mayForget drops a group that has nothing here.
-func (x *Executor) mayForget(id raygo.TaskID) {
+func (x *Executor) mayForget(id model.TaskID) {
 	if g := x.groups[id]; g != nil && len(g.bundles)+len(g.classes) == 0 {
 		delete(x.groups, id)
 	}
@@ -85,7 +85,7 @@ func (j *Job) mayUseGroupsOf(other *Job) bool {
 }
 
 // joinGroup has a new class take its slots from bundles.
-func (cl *Class) joinGroup(m *raygo.Membership) {
+func (cl *Class) joinGroup(m *model.Membership) {
 	cl.group = cl.x.group(m.ID)
 	// The ranking assumes that classes of equal size find room in the same places. That does not hold
 	// across groups and bundles, so those are mixed into the size.
@@ -217,8 +217,8 @@ func (j *Job) Reserve(m *msg.Reserve) {
 	x := j.x
 	r := &request{Reserve: *m, class: &Class{x: x, job: j, led: x.led, isBundles: true}}
 	r.class.entry.Share = &j.share
-	var all raygo.Options
-	all.Custom = map[string]raygo.Quantity{}
+	var all model.Options
+	all.Custom = map[string]model.Quantity{}
 	for i := range m.Bundles {
 		b := &m.Bundles[i].Bundle
 		if !b.InRange() || len(x.bundles)+len(x.requests)+i >= maxBundles {
@@ -230,8 +230,8 @@ func (j *Job) Reserve(m *msg.Reserve) {
 			all.Custom[name] += q
 		}
 	}
-	if all.GPU > raygo.Unit {
-		all.GPU = (all.GPU + raygo.Unit - 1) / raygo.Unit * raygo.Unit
+	if all.GPU > model.Unit {
+		all.GPU = (all.GPU + model.Unit - 1) / model.Unit * model.Unit
 	}
 	r.class.demand = x.led.demandOf(&all, r.choices())
 	j.closeReplaced(m)
@@ -371,7 +371,7 @@ func (j *Job) close(bundles []*bundle) {
 		case w.job == j || !w.executes():
 			a.stop(true)
 		default: // its owner has not asked for it, and needs a cause
-			w.killedFor = raygo.Fail(raygo.CodeWorkerCrashed,
+			w.killedFor = model.Fail(model.CodeWorkerCrashed,
 				"its bundle of placement group %s was removed or lost", a.class.opts.Group.ID)
 			w.stop(true)
 		}
@@ -423,7 +423,7 @@ func (j *Job) Holdings() (all []msg.Holding) {
 
 // BundleView is a bundle as lists show it.
 type BundleView struct {
-	Group       raygo.TaskID
+	Group       model.TaskID
 	Index       int
 	Total, Free map[string]float64
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -58,9 +58,9 @@ func (x *Executor) checkLedger() error {
 }
 
 // check verifies law 3 for one ledger: given back, the held reservations make its totals exactly.
-func (l *ledger) check(held []reservation, deviceTotal []raygo.Quantity) error {
+func (l *ledger) check(held []reservation, deviceTotal []model.Quantity) error {
 	sum := l.clone()
-	if slices.ContainsFunc(slices.Concat(l.deviceFree, l.free), func(q raygo.Quantity) bool { return q < 0 }) {
+	if slices.ContainsFunc(slices.Concat(l.deviceFree, l.free), func(q model.Quantity) bool { return q < 0 }) {
 		return fmt.Errorf("more is held than there is: %+v", sum)
 	}
 	for i := range held {

@@ -3,7 +3,7 @@ package executor
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -26,7 +26,7 @@ func (j *Job) HandOverActors() {
 func (h *actor) retire() {
 	if h.creation.class.opts.Checkpoints() && !h.creation.over && !h.retiring {
 		h.retiring = true
-		h.ask(raygo.AskLastCheckpoint)
+		h.ask(model.AskLastCheckpoint)
 	}
 }
 
@@ -49,13 +49,13 @@ func (h *actor) scheduleCheckpoint() {
 	case opts.Checkpoint && opts.CheckpointEvery > 0:
 		runs := func() bool { return !h.creation.over && !h.retiring }
 		h.w.x.step.AfterIf(max(opts.CheckpointEvery, leastInterval), runs, func() {
-			h.ask(raygo.AskCheckpoint)
+			h.ask(model.AskCheckpoint)
 			h.scheduleCheckpoint()
 		})
 	}
 }
 
-// ask sends the actor's worker raygo.AskCheckpoint or raygo.AskLastCheckpoint. The request travels
+// ask sends the actor's worker model.AskCheckpoint or model.AskLastCheckpoint. The request travels
 // as a Credit for the creation task, which has no other use for one.
 func (h *actor) ask(what uint32) {
 	h.w.x.step.Emit(&msg.Credit{Worker: h.w.id, Task: h.creation.Task, N: what})
@@ -63,6 +63,6 @@ func (h *actor) ask(what uint32) {
 
 // saved passes on a checkpoint that belongs to no call.
 func (h *actor) saved(state *msg.Outcome) {
-	h.retired = h.retired || state.Index == raygo.LastCheckpointIndex
+	h.retired = h.retired || state.Index == model.LastCheckpointIndex
 	h.w.x.host.Send(h.w.job.id, &msg.Yielded{Task: h.creation.Task, Award: h.creation.Award, Outcome: *state})
 }

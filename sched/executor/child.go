@@ -3,7 +3,7 @@ package executor
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -53,7 +53,7 @@ func (cl *Class) delaysChild(next msg.NextTask) bool {
 	if cl.demand.cpu == 0 || !x.step.Now.Before(x.childUntil) || cl.mayTakeKeptCPU() {
 		return false
 	}
-	var kept raygo.Quantity
+	var kept model.Quantity
 	until := x.childUntil
 	for _, w := range x.order {
 		if !w.awaitsChild() || w.queue[0].slot.ledger != cl.led {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -30,7 +30,7 @@ type Class struct {
 	number msg.ClassID
 
 	function string
-	opts     raygo.Options
+	opts     model.Options
 
 	// family is the same for the classes that learn from each other: see msg.Family.
 	family string
@@ -141,7 +141,7 @@ type Class struct {
 func (j *Job) Define(spec *msg.ClassOf) *Class {
 	cl := &Class{
 		x: j.x, job: j, led: j.x.led, id: spec.Class, function: spec.Function, opts: spec.Options,
-		env: raygo.EnvKey(spec.Options.Env), size: rank.Size(&spec.Options),
+		env: model.EnvKey(spec.Options.Env), size: rank.Size(&spec.Options),
 	}
 	cl.setDemand()
 	if m := cl.opts.Group; m != nil {
@@ -198,15 +198,15 @@ func (cl *Class) Refuses(selector string) (why string, never bool) {
 	if a := cl.opts.Actor; a != nil && a.NeedsCPU && cl.x.led.total[cpu] == 0 {
 		return "an actor needs a peer with a CPU, unless it requests 0 CPUs", false
 	}
-	if g := cl.demand.gpu; g > raygo.Unit && g%raygo.Unit != 0 {
+	if g := cl.demand.gpu; g > model.Unit && g%model.Unit != 0 {
 		return fmt.Sprintf("it needs %s GPUs, but above 1 only whole GPUs are allowed", g), true
 	}
 	switch s := cl.opts.Strategy; s.Kind {
-	case raygo.StrategyAffinity:
+	case model.StrategyAffinity:
 		if s.Peer != cl.x.cfg.Self && !s.Soft {
 			return "its affinity is to peer " + s.Peer + ", which is not there", false
 		}
-	case raygo.StrategyLabels:
+	case model.StrategyLabels:
 		ok, err := msg.Match(selector, msg.LabelsOf(cl.x.cfg.Self, cl.x.cfg.Labels))
 		if err != nil {
 			return err.Error(), true

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,7 +18,7 @@ type device struct{ resource, id, alias string }
 
 func devicesOf(r *msg.Resources) (all []device) {
 	for i, id := range r.GPUIDs {
-		all = append(all, device{resource: raygo.GPU, id: id})
+		all = append(all, device{resource: model.GPU, id: id})
 		if i < len(r.GPUAliases) {
 			all[i].alias = r.GPUAliases[i]
 		}
@@ -34,7 +34,7 @@ func devicesOf(r *msg.Resources) (all []device) {
 // deviceNeed is what a demand needs of one resource that has devices.
 type deviceNeed struct {
 	resource string
-	q        raygo.Quantity
+	q        model.Quantity
 
 	// among has the indices of the devices that it may take, in ascending order.
 	among []int
@@ -59,7 +59,7 @@ type choices struct{ own, ofDriver msg.DeviceChoice }
 
 // needOf finds the devices from which q of a resource may be taken. A driver's list that names none of them says only
 // what the driver itself uses.
-func (l *ledger) needOf(resource string, q raygo.Quantity, c choices) deviceNeed {
+func (l *ledger) needOf(resource string, q model.Quantity, c choices) deviceNeed {
 	n := deviceNeed{resource: resource, q: q}
 	for i, d := range l.devices {
 		if d.resource == resource {
@@ -95,7 +95,7 @@ func (l *ledger) named(among []int, list []string) (found []int) {
 }
 
 // freeOf sums up what is free of the devices that a need may take.
-func (l *ledger) freeOf(n *deviceNeed) (sum raygo.Quantity) {
+func (l *ledger) freeOf(n *deviceNeed) (sum model.Quantity) {
 	for _, i := range n.among {
 		sum += l.deviceFree[i]
 	}
@@ -105,19 +105,19 @@ func (l *ledger) freeOf(n *deviceNeed) (sum raygo.Quantity) {
 // pick chooses devices for a need, or returns nil if it does not fit. A fraction of a GPU comes from one device. That
 // of a custom resource is any amount, so it is gathered from several devices if no single one has it.
 func (l *ledger) pick(n *deviceNeed) (shares []deviceShare) {
-	free := make([]raygo.Quantity, len(n.among))
+	free := make([]model.Quantity, len(n.among))
 	for at, i := range n.among {
 		free[at] = l.deviceFree[i]
 	}
 	left := n.q
-	take := func(at int, q raygo.Quantity) {
+	take := func(at int, q model.Quantity) {
 		shares = append(shares, deviceShare{n.among[at], q})
 		free[at] -= q
 		left -= q
 	}
-	fraction := n.q % raygo.Unit
+	fraction := n.q % model.Unit
 	for _, at := range msg.ChooseGPUs(free, n.q-fraction) {
-		take(at, raygo.Unit)
+		take(at, model.Unit)
 	}
 	if left > fraction {
 		return nil
@@ -126,7 +126,7 @@ func (l *ledger) pick(n *deviceNeed) (shares []deviceShare) {
 		take(at, fraction)
 	}
 	for at := range free {
-		if n.resource != raygo.GPU && left > 0 && free[at] > 0 {
+		if n.resource != model.GPU && left > 0 && free[at] > 0 {
 			take(at, min(left, free[at]))
 		}
 	}
@@ -198,7 +198,7 @@ func (r *reservation) deviceIDs() workerDevices {
 // accelerators are the devices other than GPUs, or nil if there are none.
 func (ids workerDevices) accelerators() map[string][]string {
 	others := maps.Clone(ids)
-	delete(others, raygo.GPU)
+	delete(others, model.GPU)
 	if len(others) == 0 {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,8 +14,8 @@ func fourGPUs(c *msg.Config) {
 	c.Resources.GPUAliases = []string{"0", "1", "2", "3"}
 }
 
-func oneGPU(choice string) func(*raygo.Options) {
-	return func(o *raygo.Options) { o.GPU, o.Env = raygo.Unit, map[string]string{msg.DevicesVariable: choice} }
+func oneGPU(choice string) func(*model.Options) {
+	return func(o *model.Options) { o.GPU, o.Env = model.Unit, map[string]string{msg.DevicesVariable: choice} }
 }
 
 // shown lists the devices of each worker that was started.
@@ -45,9 +45,9 @@ func TestADriversListCountsUnlessTheClassHasItsOwn(t *testing.T) {
 		{"GPU=2,3", "", "GPU-cc"}, {"GPU=2,3", "GPU=1", "GPU-bb"}, {"GPU=7", "", "GPU-aa"}, {"TPU=1", "", "GPU-aa"},
 	} {
 		r := newRig(t, 8, fourGPUs)
-		j := r.x.Open(raygo.JobID{1}, "owner")
+		j := r.x.Open(model.JobID{1}, "owner")
 		j.SetDevices(msg.DeviceChoice(tt.ofDriver))
-		spec := &msg.ClassOf{Class: 1, Options: raygo.DefaultOptions()}
+		spec := &msg.ClassOf{Class: 1, Options: model.DefaultOptions()}
 		oneGPU(tt.own)(&spec.Options)
 		r.assign(j.Define(spec), 0)
 		r.expect(tt.ofDriver+" and "+tt.own, r.shown(), []string{tt.want})
@@ -57,11 +57,11 @@ func TestADriversListCountsUnlessTheClassHasItsOwn(t *testing.T) {
 
 func TestBundlesKeepToTheChosenGPUs(t *testing.T) {
 	r := newRig(t, 8, fourGPUs)
-	group := raygo.NewTaskID(raygo.JobID{1}, 1, 99)
-	cl := r.class(oneGPU(""), func(o *raygo.Options) { o.Group = &raygo.Membership{ID: group} })
+	group := model.NewTaskID(model.JobID{1}, 1, 99)
+	cl := r.class(oneGPU(""), func(o *model.Options) { o.Group = &model.Membership{ID: group} })
 	free := r.x.Survey(&msg.Survey{Job: cl.job.id, Devices: "GPU=2"}).Free.GPUs
-	r.expect("free GPUs", free, []raygo.Quantity{0, 0, raygo.Unit, 0})
-	bundles := []msg.Bundle{{Bundle: raygo.Bundle{CPU: raygo.Unit, GPU: raygo.Unit}}}
+	r.expect("free GPUs", free, []model.Quantity{0, 0, model.Unit, 0})
+	bundles := []msg.Bundle{{Bundle: model.Bundle{CPU: model.Unit, GPU: model.Unit}}}
 	r.do(func() {
 		cl.job.Reserve(&msg.Reserve{Holding: msg.Holding{Group: group}, Bundles: bundles, Devices: "GPU=2"})
 	})
@@ -72,7 +72,7 @@ func TestBundlesKeepToTheChosenGPUs(t *testing.T) {
 func TestALeaseDoesNotPassToAClassThatChoseOtherGPUs(t *testing.T) {
 	r := newRig(t, 8, fourGPUs)
 	first := r.class(oneGPU(""))
-	spec := &msg.ClassOf{Class: 9, Options: raygo.DefaultOptions()}
+	spec := &msg.ClassOf{Class: 9, Options: model.DefaultOptions()}
 	oneGPU("GPU=3")(&spec.Options)
 	second := first.job.Define(spec)
 	r.assign(first, 0)
@@ -85,19 +85,19 @@ func TestALeaseDoesNotPassToAClassThatChoseOtherGPUs(t *testing.T) {
 // Any amounts that fit the total run together, as for other custom resources.
 func TestDeclaredAcceleratorsAreNumbered(t *testing.T) {
 	for _, tt := range []struct {
-		each raygo.Quantity
+		each model.Quantity
 		want []string
 	}{
-		{raygo.Unit, []string{"4", "5", "6"}},
-		{2 * raygo.Unit, []string{"4,5"}},
-		{3 * raygo.Unit / 2, []string{"4,5", "6,5"}},
-		{3 * raygo.Unit / 4, []string{"4", "5", "6", "4,5,6"}},
+		{model.Unit, []string{"4", "5", "6"}},
+		{2 * model.Unit, []string{"4,5"}},
+		{3 * model.Unit / 2, []string{"4,5", "6,5"}},
+		{3 * model.Unit / 4, []string{"4", "5", "6", "4,5,6"}},
 	} {
 		r := newRig(t, 8, func(c *msg.Config) {
-			c.Resources.Custom = map[string]raygo.Quantity{"NPU": 3 * raygo.Unit}
+			c.Resources.Custom = map[string]model.Quantity{"NPU": 3 * model.Unit}
 			c.Resources.Accelerators = map[string][]string{"NPU": {"4", "5", "6"}}
 		})
-		cl := r.class(func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{"NPU": tt.each} })
+		cl := r.class(func(o *model.Options) { o.Custom = map[string]model.Quantity{"NPU": tt.each} })
 		for range 5 {
 			r.assign(cl, 0)
 		}

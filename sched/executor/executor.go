@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/slab"
 	"github.com/raygo/raygo/sched/msg"
@@ -16,25 +16,25 @@ type Host interface {
 	// Report tells a task's owner how an attempt ended, once. It must not call the executor.
 	Report(r msg.TaskResult)
 	// Stand sends an owner at another peer the number of leases and tasks that a class has here.
-	Stand(job raygo.JobID, s msg.Stand)
+	Stand(job model.JobID, s msg.Stand)
 	// Send gives a job's owner a Bid or a Yielded.
-	Send(job raygo.JobID, m msg.Message)
+	Send(job model.JobID, m msg.Message)
 	// Discard takes the values of an attempt that no longer counts, so that stored ones are deleted.
-	Discard(task raygo.TaskID, made []msg.Outcome)
+	Discard(task model.TaskID, made []msg.Outcome)
 	// Attach makes a worker a process of its job. It reports false if the ID is taken.
-	Attach(job raygo.JobID, proc raygo.ProcID) bool
+	Attach(job model.JobID, proc model.ProcID) bool
 	// Detach says that such a process has ended.
-	Detach(proc raygo.ProcID)
+	Detach(proc model.ProcID)
 	// HoldsRefs reports whether the end of a process would drop refs.
-	HoldsRefs(proc raygo.ProcID) bool
+	HoldsRefs(proc model.ProcID) bool
 	// ChildrenRun is [msg.Call.ChildrenRun] for a job that this peer owns.
-	ChildrenRun(job raygo.JobID, depth int32) bool
+	ChildrenRun(job model.JobID, depth int32) bool
 	// Runs is [msg.Call.Runs] for a class of a job that this peer owns.
 	Runs(class msg.ClassID) bool
 	// Peers counts the other peers.
 	Peers() int
 	// Vacated says that a job has ended and its last worker is gone.
-	Vacated(job raygo.JobID)
+	Vacated(job model.JobID)
 }
 
 // Executor is the state machine. It is not safe for concurrent use.
@@ -50,7 +50,7 @@ type Executor struct {
 	ranking *rank.Queue
 
 	// jobs has the open jobs. One that has ended stays until its last worker is gone.
-	jobs map[raygo.JobID]*Job
+	jobs map[model.JobID]*Job
 
 	// workers has every worker, from the order to start it until its process has ended. Each is
 	// also in exactly one of two lists: order has the pool that runs tasks, and actors those that
@@ -60,7 +60,7 @@ type Executor struct {
 	actors  []*worker
 
 	// byProc has the workers that have started, by their process.
-	byProc map[raygo.ProcID]*worker
+	byProc map[model.ProcID]*worker
 
 	// resume queues the attempts that were blocked and now wait to get their CPU back. While one
 	// waits, no new task gets a CPU from the same ledger.
@@ -70,7 +70,7 @@ type Executor struct {
 	paused []*attempt
 
 	// groups has the placement groups that have a bundle or a class here.
-	groups map[raygo.TaskID]*placementGroup
+	groups map[model.TaskID]*placementGroup
 
 	// bundles has the bundles that hold resources, oldest first. That includes closed ones in which
 	// something still runs.
@@ -133,8 +133,8 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, host Host) *Execut
 	ranking.SetMachine(cfg.Self, &cfg.Resources)
 	return &Executor{
 		cfg: cfg, step: step, ranking: ranking, host: host, led: newLedger(cfg.Resources),
-		jobs: map[raygo.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[raygo.TaskID]*placementGroup{},
-		byProc: map[raygo.ProcID]*worker{},
+		jobs: map[model.JobID]*Job{}, workers: map[msg.WorkerID]*worker{}, groups: map[model.TaskID]*placementGroup{},
+		byProc: map[model.ProcID]*worker{},
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -58,15 +58,15 @@ func TestTasksWithoutRoomGoBack(t *testing.T) {
 		r.assign(cl, 0)
 		id := r.assign(cl, 0)
 		cause(r, cl)
-		r.expect(name, r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
+		r.expect(name, r.results, []msg.TaskResult{{Task: id, Award: award, Status: model.StatusNotStarted}})
 		r.finish(r.last(), time.Second)
-		r.expect(name+": what ran", r.results[1].Status, raygo.StatusOK)
+		r.expect(name+": what ran", r.results[1].Status, model.StatusOK)
 	}
 }
 
 func TestAFractionGoesToTheFullestGPU(t *testing.T) {
 	r := newRig(t, 4, func(c *msg.Config) { c.Resources.GPUIDs = []string{"a", "b"} })
-	cl := r.class(func(o *raygo.Options) { o.GPU = raygo.Unit / 2 })
+	cl := r.class(func(o *model.Options) { o.GPU = model.Unit / 2 })
 	for i, want := range []string{"a", "a", "b"} {
 		r.assign(cl, 0)
 		r.expect("GPU", r.x.Workers()[i].GPUs, want)
@@ -137,7 +137,7 @@ func TestAStopIsReportedWhenItIsCertain(t *testing.T) {
 	r := newRig(t, 1)
 	cl := r.class()
 	runs, waits := r.assign(cl, 0), r.assign(cl, 0)
-	stop := func(id raygo.TaskID, award uint32) {
+	stop := func(id model.TaskID, award uint32) {
 		r.do(func() { cl.job.Stop(&msg.StopTask{Task: id, Award: award, Force: true}) })
 	}
 	stop(waits, award-1)
@@ -146,8 +146,8 @@ func TestAStopIsReportedWhenItIsCertain(t *testing.T) {
 	stop(waits, award)
 	r.event(&msg.WorkerGone{Worker: 1})
 	r.expect("reports", r.results, []msg.TaskResult{
-		{Task: waits, Award: award, Status: raygo.StatusCancelled, Cancel: raygo.CancelNeverStarted},
-		{Task: runs, Award: award, Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped, PID: 1},
+		{Task: waits, Award: award, Status: model.StatusCancelled, Cancel: model.CancelNeverStarted},
+		{Task: runs, Award: award, Status: model.StatusCancelled, Cancel: model.CancelStopped, PID: 1},
 	})
 }
 
@@ -163,9 +163,9 @@ func TestTasksGoBackWhenNoWorkerStarts(t *testing.T) {
 		r.expect("reports", len(r.results), 2)
 		r.call(cl, 1)
 	}
-	r.expect("status", r.results[1].Status, raygo.StatusNotStarted)
+	r.expect("status", r.results[1].Status, model.StatusNotStarted)
 	r.assign(cl, 0)
-	r.expect("code", r.results[2].Failure.Code, raygo.CodeSetup)
+	r.expect("code", r.results[2].Failure.Code, model.CodeSetup)
 }
 
 func TestAJobHoldsItsResourcesUntilItsWorkersAreGone(t *testing.T) {
@@ -182,7 +182,7 @@ func TestAJobHoldsItsResourcesUntilItsWorkersAreGone(t *testing.T) {
 func TestTimersDoNotPileUp(t *testing.T) {
 	r := newRig(t, 1)
 	r.holdsRefs = true
-	cl := r.class(func(o *raygo.Options) { o.Timeout = time.Hour })
+	cl := r.class(func(o *model.Options) { o.Timeout = time.Hour })
 	for range 3000 {
 		r.assign(cl, 0)
 		r.finish(r.last(), time.Second)
@@ -198,7 +198,7 @@ func TestTimersDoNotPileUp(t *testing.T) {
 	r.expect("killed for an earlier task", len(effects[*msg.StopWorker](r)), 0)
 	r.wait(timeoutGrace)
 	r.event(&msg.WorkerGone{Worker: 1})
-	r.expect("code", r.results[3000].Failure.Code, raygo.CodeTaskTimeout)
+	r.expect("code", r.results[3000].Failure.Code, model.CodeTaskTimeout)
 }
 
 func (r *rig) oneHint(part string) {
@@ -238,13 +238,13 @@ func TestAnEvacuatingExecutorHandsTasksBack(t *testing.T) {
 	cl := r.class()
 	r.x.step.Drains = msg.Drains{r.x.cfg.Self: msg.Evacuating}
 	id := r.assign(cl, 0)
-	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: raygo.StatusNotStarted}})
+	r.expect("reports", r.results, []msg.TaskResult{{Task: id, Award: award, Status: model.StatusNotStarted}})
 }
 
 func TestAWorkerThatDiesInADrainCostsNoRetry(t *testing.T) {
-	for retries, want := range map[int]any{3: raygo.StatusNotStarted, 0: raygo.StatusDied} {
+	for retries, want := range map[int]any{3: model.StatusNotStarted, 0: model.StatusDied} {
 		r := newRig(t, 1)
-		r.assign(r.class(func(o *raygo.Options) { o.MaxRetries = retries }), 0)
+		r.assign(r.class(func(o *model.Options) { o.MaxRetries = retries }), 0)
 		r.x.step.Drains = msg.Drains{r.x.cfg.Self: msg.Cordoned}
 		r.do(r.x.Drain)
 		r.event(&msg.WorkerGone{Worker: 1})
@@ -254,10 +254,10 @@ func TestAWorkerThatDiesInADrainCostsNoRetry(t *testing.T) {
 
 func TestACallReachesOnlyTheIncarnationThatItWasGivenTo(t *testing.T) {
 	r := newRig(t, 1)
-	constructor := r.class(func(o *raygo.Options) { o.Actor = &raygo.ActorOptions{Class: "Counter"} })
+	constructor := r.class(func(o *model.Options) { o.Actor = &model.ActorOptions{Class: "Counter"} })
 	actor := r.assign(constructor, 0)
-	method := constructor.job.Define(&msg.ClassOf{Class: 100, Options: raygo.Options{Method: &raygo.MethodOptions{}}})
-	call := msg.Assigned{Task: raygo.NewTaskID(constructor.job.id, 1, 100), Award: award}
+	method := constructor.job.Define(&msg.ClassOf{Class: 100, Options: model.Options{Method: &model.MethodOptions{}}})
+	call := msg.Assigned{Task: model.NewTaskID(constructor.job.id, 1, 100), Award: award}
 
 	r.do(func() { method.Call(msg.Mark{Task: actor, Award: award - 1}, &call) })
 	r.expect("the last to run", r.last().Task, actor)

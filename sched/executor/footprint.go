@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -35,7 +35,7 @@ type footprint struct {
 
 	// victims are the tasks that were killed, and killedAt is the time of the last kill that counted.
 	// doublings counts the kills that soon followed another.
-	victims   []raygo.TaskID
+	victims   []model.TaskID
 	killedAt  time.Time
 	doublings int
 
@@ -128,7 +128,7 @@ func (cl *Class) newFootprint(size int64) *footprint {
 	}
 	j.footprints[cl.family] = &footprint{}
 	cl.x.step.Warn(j.id, "%s has used %s in one call, so this peer runs fewer of its calls at once while they "+
-		"are that large; request that memory for the function to avoid such kills", cl.function, raygo.SizeText(size))
+		"are that large; request that memory for the function to avoid such kills", cl.function, model.SizeText(size))
 	return j.footprints[cl.family]
 }
 

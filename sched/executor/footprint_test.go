@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -48,10 +48,10 @@ func runWithMemory(t *testing.T, calls int, run time.Duration, uses func(call in
 	const room, tick = 1000 * mib, 250 * time.Millisecond
 	r := newRig(t, 8)
 	cl, began := r.class(), r.step.Now
-	number, kills, since := map[raygo.TaskID]int{}, map[raygo.TaskID]int{}, map[*msg.Execute]time.Time{}
-	var waiting []raygo.TaskID
+	number, kills, since := map[model.TaskID]int{}, map[model.TaskID]int{}, map[*msg.Execute]time.Time{}
+	var waiting []model.TaskID
 	for i := range calls {
-		waiting = append(waiting, raygo.NewTaskID(cl.job.id, 1, uint32(i+1)))
+		waiting = append(waiting, model.NewTaskID(cl.job.id, 1, uint32(i+1)))
 		number[waiting[i]] = i
 	}
 	var result memoryRun
@@ -87,7 +87,7 @@ func runWithMemory(t *testing.T, calls int, run time.Duration, uses func(call in
 		}
 		r.wait(tick)
 		for _, ended := range r.results {
-			if ended.Status != raygo.StatusOK && kills[ended.Task] <= 3 {
+			if ended.Status != model.StatusOK && kills[ended.Task] <= 3 {
 				waiting = slices.Insert(waiting, 0, ended.Task)
 			}
 		}
@@ -144,7 +144,7 @@ func TestAKillSaysNothingOfAnotherFunctionOfTheSameName(t *testing.T) {
 	r := newRig(t, 4)
 	j := r.class().job
 	define := func(id msg.ClassID, origin string) *Class {
-		spec := &msg.ClassOf{Class: id, Function: "wrapper", Options: raygo.DefaultOptions()}
+		spec := &msg.ClassOf{Class: id, Function: "wrapper", Options: model.DefaultOptions()}
 		spec.Options.Origin = origin
 		return j.Define(spec)
 	}

@@ -3,7 +3,7 @@ package executor
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -126,7 +126,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 		}
 		cl.seen++
 		if j.ended || j.evacuates() || j.attempts[t.Task] != nil || x.guests >= x.cfg.MaxTasks {
-			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: raygo.StatusNotStarted})
+			x.host.Report(msg.TaskResult{Task: t.Task, Award: t.Award, Status: model.StatusNotStarted})
 			cl.reportSlotsLater()
 			continue
 		}
@@ -152,7 +152,7 @@ func (cl *Class) Assign(m *msg.Assign) {
 
 // enqueue has an assigned task wait for a slot, and sets the timer that hands it back if none comes.
 func (cl *Class) enqueue(a *attempt, front bool) {
-	a.state = raygo.PendingNodeAssignment
+	a.state = model.PendingNodeAssignment
 	cl.queue.Push(&a.ticket, front)
 	cl.rerank()
 	if !cl.returnTimed {
@@ -179,7 +179,7 @@ func (cl *Class) returnDue() {
 			cl.x.step.After(limit-waited, cl.returnDue)
 			return
 		}
-		attemptOf(t).end(msg.TaskResult{Status: raygo.StatusNotStarted})
+		attemptOf(t).end(msg.TaskResult{Status: model.StatusNotStarted})
 	}
 	cl.returnTimed = false
 }
@@ -193,6 +193,6 @@ func (cl *Class) Recall(n int) {
 // handBack reports up to n queued tasks to their owner as not started, the last ones first.
 func (cl *Class) handBack(n int) {
 	for range min(n, cl.queue.Len()) {
-		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: raygo.StatusNotStarted})
+		attemptOf(cl.queue.Tail()).end(msg.TaskResult{Status: model.StatusNotStarted})
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -17,7 +17,7 @@ const (
 
 // Fault is a reason why this machine cannot run tasks of a job. A peer with one is unhealthy.
 type Fault struct {
-	Job raygo.JobID
+	Job model.JobID
 
 	// What says which of the job's tasks cannot run, and Reason is the error.
 	What   string
@@ -68,10 +68,10 @@ func (x *Executor) noteFault(key faultKey, what, reason string) {
 
 // noteHealth learns from a result whether this machine has what the class needs. It returns the
 // result's refusal, if it has one that counts.
-func (cl *Class) noteHealth(e *msg.Result) *raygo.Failure {
+func (cl *Class) noteHealth(e *msg.Result) *model.Failure {
 	x, key := cl.x, faultKey{job: cl.job, class: cl}
 	switch {
-	case e.Status == raygo.StatusOK:
+	case e.Status == model.StatusOK:
 		if len(x.faults) > 0 {
 			x.faults = slices.DeleteFunc(x.faults, func(f fault) bool { return f.key == key })
 		}

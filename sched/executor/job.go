@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -15,7 +15,7 @@ import (
 // Job is what an executor has of one job. The caller checks that messages come from its owner.
 type Job struct {
 	x  *Executor
-	id raygo.JobID
+	id model.JobID
 
 	// owner is the latest peer that was known to own the job.
 	owner string
@@ -36,7 +36,7 @@ type Job struct {
 	private Private
 
 	// attempts has the latest attempt of each task, until that is reported to the owner.
-	attempts map[raygo.TaskID]*attempt
+	attempts map[model.TaskID]*attempt
 
 	// startFailures has the kinds of worker that do not start at present: see setup.go.
 	startFailures map[workerKind]*startFailure
@@ -89,11 +89,11 @@ type Job struct {
 }
 
 // Open makes a job known. The ID must not be in use: see [Host.Vacated].
-func (x *Executor) Open(id raygo.JobID, owner string) *Job {
+func (x *Executor) Open(id model.JobID, owner string) *Job {
 	local := owner == x.cfg.Self
 	j := &Job{
 		x: x, id: id, owner: owner, local: local, program: local, pileFactor: 1,
-		attempts: map[raygo.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
+		attempts: map[model.TaskID]*attempt{}, startFailures: map[workerKind]*startFailure{},
 	}
 	x.jobs[id] = j
 	x.ranking.SetUser(&j.share, "")
@@ -129,10 +129,10 @@ func (j *Job) End(reason string, force bool) {
 	for _, cl := range j.classes {
 		cl.dismissOwner()
 	}
-	why := msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))
+	why := msg.Fail(model.Fail(model.CodeJobEnded, "job finished: %s", reason))
 	for _, a := range j.sorted() {
 		if a.guest {
-			a.record(raygo.Failed, why, nil)
+			a.record(model.Failed, why, nil)
 		}
 		a.forget()
 	}
@@ -187,7 +187,7 @@ func (a *attempt) stop(force bool) {
 		a.giveBack()
 	case w.actor != nil:
 		w.actor.stop(a, force)
-	case a.state == raygo.PendingArgsFetch:
+	case a.state == model.PendingArgsFetch:
 		w.detach(a)
 		a.giveBack()
 		w.next()

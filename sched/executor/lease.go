@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -118,13 +118,13 @@ func (cl *Class) Bid() msg.Bid {
 		}
 	}
 	for i := range cl.demand.devices {
-		if n := &cl.demand.devices[i]; n.resource == raygo.GPU {
-			b.FreeGPUs = n.q*raygo.Quantity(len(cl.offers)+len(cl.leases)) + x.led.freeOf(n)
+		if n := &cl.demand.devices[i]; n.resource == model.GPU {
+			b.FreeGPUs = n.q*model.Quantity(len(cl.offers)+len(cl.leases)) + x.led.freeOf(n)
 		}
 	}
 	used := x.led.total[cpu] - x.led.free[cpu]
 	for _, o := range x.leased {
-		used -= o.demand.cpu * raygo.Quantity(len(o.leases))
+		used -= o.demand.cpu * model.Quantity(len(o.leases))
 	}
 	if used > 0 {
 		b.Used = float64(used) / float64(x.led.total[cpu])

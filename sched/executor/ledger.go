@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -21,7 +21,7 @@ const (
 
 // demand is what a class asks for.
 type demand struct {
-	cpu, gpu raygo.Quantity
+	cpu, gpu model.Quantity
 
 	// amounts has all resources except GPUs, and none that is zero.
 	amounts []amount
@@ -43,7 +43,7 @@ type demand struct {
 	portion rank.Portion
 }
 
-func millionths(part, whole raygo.Quantity) int64 {
+func millionths(part, whole model.Quantity) int64 {
 	return int64(1e6 * min(1, float64(part)/float64(max(whole, 1))))
 }
 
@@ -65,7 +65,7 @@ func (d *demand) cpuOnly() demand {
 // amount is a quantity of the resource that has this index in the ledger.
 type amount struct {
 	index int
-	q     raygo.Quantity
+	q     model.Quantity
 }
 
 // ledger counts what is free. Law 3: free + held = total, exactly, for every
@@ -73,11 +73,11 @@ type amount struct {
 type ledger struct {
 	// names, total and free have one element for each resource except GPUs, at the same index.
 	names       []string
-	total, free []raygo.Quantity
+	total, free []model.Quantity
 
 	// devices names each device, and deviceFree says how much of it is free. The first gpus of them are GPUs.
 	devices    []device
-	deviceFree []raygo.Quantity
+	deviceFree []model.Quantity
 	gpus       int
 
 	// quotas counts the reservations under each quota that has any.
@@ -96,7 +96,7 @@ type ledger struct {
 
 func newLedger(r msg.Resources) *ledger {
 	l := &ledger{
-		names: []string{raygo.CPU, raygo.Memory}, total: []raygo.Quantity{r.CPU, raygo.Quantity(r.Memory)},
+		names: []string{model.CPU, model.Memory}, total: []model.Quantity{r.CPU, model.Quantity(r.Memory)},
 		devices: devicesOf(&r), gpus: len(r.GPUIDs),
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Custom)) {
@@ -107,11 +107,11 @@ func newLedger(r msg.Resources) *ledger {
 	return l
 }
 
-func wholeDevices(n int) []raygo.Quantity { return slices.Repeat([]raygo.Quantity{raygo.Unit}, n) }
+func wholeDevices(n int) []model.Quantity { return slices.Repeat([]model.Quantity{model.Unit}, n) }
 
 // demandOf translates a class's options into this ledger's numbers of resources.
-func (l *ledger) demandOf(o *raygo.Options, c choices) demand {
-	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, raygo.Quantity(o.Memory)}}}
+func (l *ledger) demandOf(o *model.Options, c choices) demand {
+	d := demand{cpu: o.CPU, gpu: o.GPU, amounts: []amount{{cpu, o.CPU}, {memory, model.Quantity(o.Memory)}}}
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
 		if i, ok := slices.BinarySearch(l.names[custom:], name); ok {
 			d.amounts = append(d.amounts, amount{custom + i, o.Custom[name]})
@@ -131,8 +131,8 @@ func (l *ledger) demandOf(o *raygo.Options, c choices) demand {
 	}
 	if d.gpu > 0 {
 		d.uses |= gpuBit
-		d.portion[custom+1] = millionths(d.gpu, raygo.Unit*raygo.Quantity(l.gpus))
-		d.devices = append(d.devices, l.needOf(raygo.GPU, d.gpu, c))
+		d.portion[custom+1] = millionths(d.gpu, model.Unit*model.Quantity(l.gpus))
+		d.devices = append(d.devices, l.needOf(model.GPU, d.gpu, c))
 	}
 	d.quota = quotaOf(o)
 	if d.quota.limit > 0 {
@@ -143,7 +143,7 @@ func (l *ledger) demandOf(o *raygo.Options, c choices) demand {
 
 // offersNothing is true of a peer that only connects programs to a cluster.
 func (l *ledger) offersNothing() bool {
-	return l.gpus == 0 && !slices.ContainsFunc(l.total, func(q raygo.Quantity) bool { return q > 0 })
+	return l.gpus == 0 && !slices.ContainsFunc(l.total, func(q model.Quantity) bool { return q > 0 })
 }
 
 // impossible says why d can never fit this machine, or "".
@@ -157,11 +157,11 @@ func (l *ledger) impossible(d *demand) string {
 			why = append(why, shortage(name, a.q, has))
 		}
 	}
-	if has := raygo.Unit * raygo.Quantity(l.gpus); d.gpu > has {
-		why = append(why, shortage(raygo.GPU, d.gpu, has))
+	if has := model.Unit * model.Quantity(l.gpus); d.gpu > has {
+		why = append(why, shortage(model.GPU, d.gpu, has))
 	}
 	for _, n := range d.devices {
-		if n.chosen != "" && n.q > raygo.Unit*raygo.Quantity(len(n.among)) {
+		if n.chosen != "" && n.q > model.Unit*model.Quantity(len(n.among)) {
 			why = append(why, fmt.Sprintf("it needs %s, but a variable such as CUDA_VISIBLE_DEVICES allows only %s, "+
 				"of which the peer has %d", msg.AmountOf(n.resource, n.q), n.chosen, len(n.among)))
 		}
@@ -169,7 +169,7 @@ func (l *ledger) impossible(d *demand) string {
 	return strings.Join(why, "; ")
 }
 
-func shortage(resource string, want, has raygo.Quantity) string {
+func shortage(resource string, want, has model.Quantity) string {
 	if has == 0 {
 		return fmt.Sprintf("it needs %s, and the peer has none", msg.AmountOf(resource, want))
 	}
@@ -196,7 +196,7 @@ func (l *ledger) fits(d *demand) (bool, string) {
 }
 
 // freeGPUs sums up what is free of all GPUs.
-func (l *ledger) freeGPUs() (sum raygo.Quantity) {
+func (l *ledger) freeGPUs() (sum model.Quantity) {
 	for _, q := range l.deviceFree[:l.gpus] {
 		sum += q
 	}
@@ -204,7 +204,7 @@ func (l *ledger) freeGPUs() (sum raygo.Quantity) {
 }
 
 // of is the amount that the demand has of the resource at an index.
-func (d *demand) of(index int) raygo.Quantity {
+func (d *demand) of(index int) model.Quantity {
 	for _, a := range d.amounts {
 		if a.index == index {
 			return a.q

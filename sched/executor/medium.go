@@ -1,12 +1,12 @@
 package executor
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // StoresResults reports whether the medium results of a task may stay in this peer's store, and its class.
-func (j *Job) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) {
+func (j *Job) StoresResults(task model.TaskID) (class msg.ClassID, stores bool) {
 	a := j.attempts[task]
 	if a == nil {
 		return 0, false
@@ -15,25 +15,25 @@ func (j *Job) StoresResults(task raygo.TaskID) (class msg.ClassID, stores bool) 
 }
 
 // IsRebuildable reports whether the owner has said that a task's medium results need no second copy.
-func (j *Job) IsRebuildable(task raygo.TaskID) bool {
+func (j *Job) IsRebuildable(task model.TaskID) bool {
 	a := j.attempts[task]
 	return a != nil && a.Rebuildable
 }
 
 // SavesCheckpoints reports whether a process is an actor with checkpoints.
-func (x *Executor) SavesCheckpoints(proc raygo.ProcID) bool {
+func (x *Executor) SavesCheckpoints(proc model.ProcID) bool {
 	w := x.byProc[proc]
 	return w != nil && w.actor != nil && w.actor.creation.class.opts.Checkpoints()
 }
 
 // IsActor reports whether a task that is here is an incarnation of an actor.
-func (j *Job) IsActor(task raygo.TaskID) bool {
+func (j *Job) IsActor(task model.TaskID) bool {
 	a := j.attempts[task]
 	return a != nil && a.class.opts.Actor != nil
 }
 
 // IsCall reports whether a task that is here is a call of an actor.
-func (j *Job) IsCall(task raygo.TaskID) bool {
+func (j *Job) IsCall(task model.TaskID) bool {
 	a := j.attempts[task]
 	return a != nil && a.class.opts.Method != nil
 }

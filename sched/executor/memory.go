@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -61,7 +61,7 @@ func (x *Executor) killForMemory(e *msg.KillForMemory) {
 		x.step.Emit(&msg.OOMKill{Reason: e.Reason})
 		return
 	}
-	victim.killedFor = raygo.Fail(raygo.CodeOutOfMemory,
+	victim.killedFor = model.Fail(model.CodeOutOfMemory,
 		"its worker was killed because the machine was low on memory: %s", e.Reason)
 	victim.killedForMemory(victim.queue[0], e.Reason)
 	victim.learnFootprint(running, e)

@@ -3,14 +3,14 @@ package executor
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // pipeline names the calls of one caller that an owner sends without waiting for their arguments to
 // arrive: see msg.Assigned.Pipeline. Their arguments are fetched together, and they run in order.
 type pipeline struct {
-	caller raygo.ProcID
+	caller model.ProcID
 	group  string
 }
 
@@ -23,7 +23,7 @@ func (h *actor) take(a *attempt) {
 		return
 	}
 	if a.Follows && h.broken[a.pipeline()] {
-		a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+		a.end(msg.TaskResult{Status: model.StatusNotStarted})
 		return
 	}
 	delete(h.broken, a.pipeline())
@@ -32,7 +32,7 @@ func (h *actor) take(a *attempt) {
 		a.fetch()
 		return
 	}
-	a.state = raygo.PendingArgsFetch
+	a.state = model.PendingArgsFetch
 	h.argsReady(a)
 }
 
@@ -80,7 +80,7 @@ func (h *actor) argsFailed(a *attempt, e *msg.ArgsFailed) {
 	for _, next := range later {
 		if next.pipeline() == a.pipeline() {
 			h.remove(next)
-			next.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+			next.end(msg.TaskResult{Status: model.StatusNotStarted})
 		}
 	}
 }

@@ -1,7 +1,7 @@
 package executor
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,10 +14,10 @@ type Private interface {
 	// Claim reports whether a call from the owner has already come on a route, so that it must not run again.
 	Claim(to msg.Mark, call *msg.Assigned) bool
 	// Stopping comes before an attempt is cancelled.
-	Stopping(task raygo.TaskID)
+	Stopping(task model.TaskID)
 
 	// IsChildQueued reports whether the last private call of a task stands in a queue. AskActors refreshes that.
-	IsChildQueued(parent raygo.TaskID) bool
+	IsChildQueued(parent model.TaskID) bool
 	AskActors()
 }
 
@@ -63,7 +63,7 @@ const (
 )
 
 // Caller says what a process is.
-func (j *Job) Caller(proc raygo.ProcID) Caller {
+func (j *Job) Caller(proc model.ProcID) Caller {
 	w := j.x.byProc[proc]
 	switch {
 	case w == nil, len(w.queue) > 0 && msg.IsScript(&w.queue[0].class.opts):
@@ -79,10 +79,10 @@ func (j *Job) Caller(proc raygo.ProcID) Caller {
 }
 
 // TakesDirectCalls reports whether the actor with these options may make and get calls that pass no log.
-func TakesDirectCalls(opts *raygo.Options) bool { return !opts.Checkpoints() && !opts.Actor.IsProxy() }
+func TakesDirectCalls(opts *model.Options) bool { return !opts.Checkpoints() && !opts.Actor.IsProxy() }
 
 // DepthBelow is the depth of the calls that a task makes.
-func (j *Job) DepthBelow(parent raygo.TaskID) int32 {
+func (j *Job) DepthBelow(parent model.TaskID) int32 {
 	if parent.IsZero() {
 		return 0
 	}
@@ -94,7 +94,7 @@ func (j *Job) DepthBelow(parent raygo.TaskID) int32 {
 
 // Incarnation returns the process and the options of an actor. The options are nil unless that incarnation takes
 // calls here.
-func (j *Job) Incarnation(of msg.Mark) (raygo.ProcID, *raygo.Options) {
+func (j *Job) Incarnation(of msg.Mark) (model.ProcID, *model.Options) {
 	creation := j.attempts[of.Task]
 	if creation == nil || creation.Award != of.Award || !creation.serves {
 		return 0, nil
@@ -103,7 +103,7 @@ func (j *Job) Incarnation(of msg.Mark) (raygo.ProcID, *raygo.Options) {
 }
 
 // IsBusy reports whether an actor here has more calls than it can run in a concurrency group.
-func (j *Job) IsBusy(actor raygo.TaskID, group string) bool {
+func (j *Job) IsBusy(actor model.TaskID, group string) bool {
 	creation := j.attempts[actor]
 	if creation == nil || !creation.serves {
 		return false
@@ -117,7 +117,7 @@ func (j *Job) IsBusy(actor raygo.TaskID, group string) bool {
 }
 
 // IsCancelled reports whether an attempt here was told to stop.
-func (j *Job) IsCancelled(task raygo.TaskID) bool {
+func (j *Job) IsCancelled(task model.TaskID) bool {
 	a := j.attempts[task]
 	return a != nil && a.cancelled
 }

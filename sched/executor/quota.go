@@ -4,10 +4,10 @@ import (
 	"strconv"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
-// quota is a resource that every peer has without offering it: see raygo.PerPeerVariable. Owners know nothing of it.
+// quota is a resource that every peer has without offering it: see model.PerPeerVariable. Owners know nothing of it.
 // A peer that has used it up simply has no room. The zero value is no quota.
 type quota struct {
 	name  string
@@ -17,8 +17,8 @@ type quota struct {
 // quotaBit stands for all quotas in demand.uses.
 const quotaBit = 1 << 61
 
-func quotaOf(o *raygo.Options) quota {
-	number, name, _ := strings.Cut(o.Env[raygo.PerPeerVariable], " ")
+func quotaOf(o *model.Options) quota {
+	number, name, _ := strings.Cut(o.Env[model.PerPeerVariable], " ")
 	limit, err := strconv.Atoi(number)
 	if err != nil || limit < 1 {
 		return quota{}

@@ -1,18 +1,18 @@
 package executor
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // record adds another peer's attempt to this peer's history. An owner records its own. failed is the report of a
 // failure, and nil if the attempt has ended its task in another way.
-func (a *attempt) record(state raygo.TaskState, failure msg.Value, failed *msg.TaskResult) {
+func (a *attempt) record(state model.TaskState, failure msg.Value, failed *msg.TaskResult) {
 	cl := a.class
 	if a.serves {
 		return
 	}
-	if state == raygo.Finished {
+	if state == model.Finished {
 		cl.job.finished++
 	} else {
 		cl.job.failed++
@@ -26,7 +26,7 @@ func (a *attempt) record(state raygo.TaskState, failure msg.Value, failed *msg.T
 	}
 	if failed != nil {
 		e.Retried = a.expectsRetry(failed)
-		if failed.Status == raygo.StatusDied { // No private call ends so without the owner.
+		if failed.Status == model.StatusDied { // No private call ends so without the owner.
 			e.Keeper = cl.job.otherOwner()
 		}
 	}
@@ -60,11 +60,11 @@ func (a *attempt) expectsRetry(r *msg.TaskResult) bool {
 		return true
 	case opts.MaxRetries == 0:
 		return false
-	case r.Status == raygo.StatusRetry:
+	case r.Status == model.StatusRetry:
 		return !a.LastError
-	case r.Status != raygo.StatusDied || r.Failure == nil:
+	case r.Status != model.StatusDied || r.Failure == nil:
 		return false
-	case r.Failure.Code == raygo.CodeTaskTimeout:
+	case r.Failure.Code == model.CodeTaskTimeout:
 		return opts.RetryExceptions && !a.LastError
 	}
 	return r.Failure.Code.Retriable() && !a.LastCrash
@@ -77,8 +77,8 @@ func failureOf(r *msg.TaskResult) msg.Value {
 		return r.Outcomes[0].Value
 	case r.Failure != nil:
 		return msg.Fail(r.Failure)
-	case r.Status == raygo.StatusCancelled:
-		return msg.Fail(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
+	case r.Status == model.StatusCancelled:
+		return msg.Fail(model.Fail(model.CodeCancelled, "it was cancelled"))
 	}
 	return msg.Value{}
 }

@@ -1,7 +1,7 @@
 package executor
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 )
 
@@ -48,7 +48,7 @@ func (r *reservation) count(sign int) {
 }
 
 // add adds what a reservation holds to what is free, or with a sign of -1 takes it away.
-func (l *ledger) add(r *reservation, sign raygo.Quantity) {
+func (l *ledger) add(r *reservation, sign model.Quantity) {
 	for _, a := range r.demand.amounts {
 		if a.index != cpu || !r.lent {
 			l.free[a.index] += sign * a.q

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // onWorker finds the attempt that a worker speaks of; nil if the news is stale (law 2).
-func (x *Executor) onWorker(id msg.WorkerID, task raygo.TaskID, mark uint32) *attempt {
+func (x *Executor) onWorker(id msg.WorkerID, task model.TaskID, mark uint32) *attempt {
 	if w := x.workers[id]; w != nil {
 		for _, a := range w.queue {
 			if a.Task == task && a.mark == mark {
@@ -45,10 +45,10 @@ func (x *Executor) result(e *msg.Result) {
 		return
 	}
 	w, ran := a.worker, e.Run
-	if e.Status != raygo.StatusNotStarted && w.queue[0] == a {
+	if e.Status != model.StatusNotStarted && w.queue[0] == a {
 		ran = a.ran(e.Run)
 		a.class.measure(ran)
-		if e.Status == raygo.StatusOK {
+		if e.Status == model.StatusOK {
 			a.class.successes++
 		}
 		a.noteFootprint()
@@ -58,11 +58,11 @@ func (x *Executor) result(e *msg.Result) {
 	}
 	w.detach(a)
 	switch {
-	case e.Status == raygo.StatusNotStarted:
+	case e.Status == model.StatusNotStarted:
 		a.giveBack()
 	case a.over || a.cancelled:
 		x.host.Discard(e.Task, e.Outcomes)
-		a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+		a.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelStopped})
 	default:
 		r := msg.TaskResult{Status: ofWorker(e.Status), Run: cmp.Or(e.Run, ran), Items: e.Items, Outcomes: e.Outcomes}
 		r.Failure = a.class.noteHealth(e)
@@ -73,9 +73,9 @@ func (x *Executor) result(e *msg.Result) {
 }
 
 // ofWorker is a status as a worker may give it. Only an executor says that a task was cancelled or died.
-func ofWorker(status raygo.Status) raygo.Status {
-	if status > raygo.StatusRetry {
-		return raygo.StatusFailed
+func ofWorker(status model.Status) model.Status {
+	if status > model.StatusRetry {
+		return model.StatusFailed
 	}
 	return status
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -29,9 +29,9 @@ type rig struct {
 	holdsRefs bool
 }
 
-func newRig(t *testing.T, cpus raygo.Quantity, more ...func(*msg.Config)) *rig {
+func newRig(t *testing.T, cpus model.Quantity, more ...func(*msg.Config)) *rig {
 	cfg := msg.Config{Self: "self", MaxWorkers: 64, MaxTasks: 1000, WorkerIdle: time.Minute}
-	cfg.Resources.CPU = cpus * raygo.Unit
+	cfg.Resources.CPU = cpus * model.Unit
 	for _, f := range more {
 		f(&cfg)
 	}
@@ -41,17 +41,17 @@ func newRig(t *testing.T, cpus raygo.Quantity, more ...func(*msg.Config)) *rig {
 }
 
 func (r *rig) Report(res msg.TaskResult)             { r.results = append(r.results, res) }
-func (r *rig) Stand(_ raygo.JobID, s msg.Stand)      { r.stand = s }
-func (r *rig) Discard(raygo.TaskID, []msg.Outcome)   { r.discarded++ }
-func (r *rig) Attach(raygo.JobID, raygo.ProcID) bool { return true }
-func (r *rig) Detach(raygo.ProcID)                   {}
-func (r *rig) HoldsRefs(raygo.ProcID) bool           { return r.holdsRefs }
-func (r *rig) ChildrenRun(raygo.JobID, int32) bool   { return false }
+func (r *rig) Stand(_ model.JobID, s msg.Stand)      { r.stand = s }
+func (r *rig) Discard(model.TaskID, []msg.Outcome)   { r.discarded++ }
+func (r *rig) Attach(model.JobID, model.ProcID) bool { return true }
+func (r *rig) Detach(model.ProcID)                   {}
+func (r *rig) HoldsRefs(model.ProcID) bool           { return r.holdsRefs }
+func (r *rig) ChildrenRun(model.JobID, int32) bool   { return false }
 func (r *rig) Runs(msg.ClassID) bool                 { return false }
 func (r *rig) Peers() int                            { return 0 }
-func (r *rig) Vacated(raygo.JobID)                   { r.vacated++ }
+func (r *rig) Vacated(model.JobID)                   { r.vacated++ }
 
-func (r *rig) Send(_ raygo.JobID, m msg.Message) {
+func (r *rig) Send(_ model.JobID, m msg.Message) {
 	if b, ok := m.(*msg.Bid); ok {
 		r.offered[b.Class] += b.Slots
 	}
@@ -81,7 +81,7 @@ func (r *rig) do(f func()) {
 			r.execs = append(r.execs, e)
 		case *msg.StartWorker:
 			if !r.slow {
-				r.event(&msg.WorkerStarted{Worker: e.Worker, Proc: raygo.ProcID(e.Worker), PID: int(e.Worker)})
+				r.event(&msg.WorkerStarted{Worker: e.Worker, Proc: model.ProcID(e.Worker), PID: int(e.Worker)})
 			}
 		}
 	}
@@ -95,21 +95,21 @@ func (r *rig) wait(d time.Duration) {
 }
 
 // class opens a job of another peer, with one class.
-func (r *rig) class(more ...func(*raygo.Options)) *Class {
+func (r *rig) class(more ...func(*model.Options)) *Class {
 	r.seq++
-	spec := &msg.ClassOf{Class: msg.ClassID(r.seq), Function: fmt.Sprint("f", r.seq), Options: raygo.DefaultOptions()}
+	spec := &msg.ClassOf{Class: msg.ClassID(r.seq), Function: fmt.Sprint("f", r.seq), Options: model.DefaultOptions()}
 	for _, f := range more {
 		f(&spec.Options)
 	}
-	return r.x.Open(raygo.JobID{byte(r.seq)}, "owner").Define(spec)
+	return r.x.Open(model.JobID{byte(r.seq)}, "owner").Define(spec)
 }
 
 // award is that of every task here.
 const award = 7
 
-func (r *rig) assign(cl *Class, depth int32) raygo.TaskID {
+func (r *rig) assign(cl *Class, depth int32) model.TaskID {
 	r.seq++
-	a := msg.Assigned{Task: raygo.NewTaskID(cl.job.id, 1, r.seq), Award: award, Depth: depth}
+	a := msg.Assigned{Task: model.NewTaskID(cl.job.id, 1, r.seq), Award: award, Depth: depth}
 	r.do(func() { cl.Assign(&msg.Assign{Class: cl.id, Tasks: []msg.Assigned{a}}) })
 	return a.Task
 }
@@ -128,7 +128,7 @@ func (r *rig) block(e *msg.Execute) {
 	r.event(&msg.Blocked{Worker: e.Worker, Task: e.Task, Award: e.Award})
 }
 
-func (r *rig) freeCPUs() int { return int(r.x.led.free[cpu] / raygo.Unit) }
+func (r *rig) freeCPUs() int { return int(r.x.led.free[cpu] / model.Unit) }
 
 func (r *rig) expect(what string, got, want any) {
 	r.t.Helper()

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -116,8 +116,8 @@ func (a *attempt) refuse() {
 	f.refusedInPass = x.ranking.Runs()
 	a.release()
 	a.end(msg.TaskResult{
-		Status:  raygo.StatusDied,
-		Failure: raygo.Fail(raygo.CodeSetup, "its worker could not be set up: %s", f.reason),
+		Status:  model.StatusDied,
+		Failure: model.Fail(model.CodeSetup, "its worker could not be set up: %s", f.reason),
 	})
 }
 

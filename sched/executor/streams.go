@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -50,7 +50,7 @@ func (a *attempt) noteItem(item *msg.Outcome) {
 
 // IsAheadOfReader reports whether a generator here is making an item that its reader has not reached: that has earlier
 // items to take, or has not asked for the first.
-func (j *Job) IsAheadOfReader(item raygo.ObjectID) bool {
+func (j *Job) IsAheadOfReader(item model.ObjectID) bool {
 	a := j.attempts[item.Task()]
 	return a != nil && a.class.opts.Generator && !a.cancelled && a.Taken < max(item.Index(), 1)
 }
@@ -97,7 +97,7 @@ func (x *Executor) hurryHolders(l *ledger, d *demand) {
 	if len(x.paused) == 0 {
 		return
 	}
-	if fits, lacks := l.fits(d); fits || lacks == raygo.CPU {
+	if fits, lacks := l.fits(d); fits || lacks == model.CPU {
 		return
 	}
 	for _, a := range x.paused {
@@ -131,7 +131,7 @@ func (cl *Class) keptForPaused(next msg.NextTask) bool {
 	if !cl.opts.Generator || cl.demand.cpu == 0 {
 		return false
 	}
-	var kept, ahead raygo.Quantity
+	var kept, ahead model.Quantity
 	var longest time.Duration
 	for _, w := range cl.x.order {
 		if w.state != blocked || !w.paused || w.job != cl.job || w.queue[0].slot.ledger != cl.led {

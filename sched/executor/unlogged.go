@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -30,7 +30,7 @@ func (w *worker) mustHold(a *attempt) bool {
 
 // hold keeps an attempt from its worker.
 func (a *attempt) hold() {
-	a.held, a.state = true, raygo.PendingArgsFetch
+	a.held, a.state = true, model.PendingArgsFetch
 	if a.Unlogged {
 		a.class.job.watchUnlogged()
 	}
@@ -112,7 +112,7 @@ func (a *attempt) withdraw() {
 		w.calls--
 		a.worker = nil
 	}
-	a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+	a.end(msg.TaskResult{Status: model.StatusNotStarted})
 	if w != nil {
 		w.next()
 	}

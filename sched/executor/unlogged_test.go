@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func (r *rig) assignUnlogged(cl *Class) msg.Mark {
 	r.seq++
-	a := msg.Assigned{Task: raygo.NewTaskID(cl.job.id, 1, r.seq), Award: award, Unlogged: true}
+	a := msg.Assigned{Task: model.NewTaskID(cl.job.id, 1, r.seq), Award: award, Unlogged: true}
 	r.do(func() { cl.Assign(&msg.Assign{Class: cl.id, Tasks: []msg.Assigned{a}}) })
 	return msg.Mark{Task: a.Task, Award: a.Award}
 }

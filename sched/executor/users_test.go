@@ -3,11 +3,11 @@ package executor
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
-func (r *rig) classOf(user string, cpus raygo.Quantity) *Class {
-	cl := r.class(func(o *raygo.Options) { o.CPU = cpus * raygo.Unit })
+func (r *rig) classOf(user string, cpus model.Quantity) *Class {
+	cl := r.class(func(o *model.Options) { o.CPU = cpus * model.Unit })
 	cl.job.user = user
 	r.x.ranking.SetUser(&cl.job.share, user)
 	return cl

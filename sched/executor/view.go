@@ -6,20 +6,20 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // TaskView is an unfinished task as lists show it.
 type TaskView struct {
-	ID       raygo.TaskID
-	Parent   raygo.TaskID
-	Job      raygo.JobID
+	ID       model.TaskID
+	Parent   model.TaskID
+	Job      model.JobID
 	Function string
 	Class    msg.ClassID
 	Attempt  uint32
 	Depth    int
-	State    raygo.TaskState
+	State    model.TaskState
 	PID      int
 	Worker   msg.WorkerID
 	Created  time.Time
@@ -46,7 +46,7 @@ type TaskView struct {
 	Foreign bool
 
 	// Actor is the actor that the task creates or calls, or zero.
-	Actor raygo.TaskID
+	Actor model.TaskID
 
 	// Serves says that the task is an actor whose constructor has returned. Lists of tasks leave it
 	// out.
@@ -54,7 +54,7 @@ type TaskView struct {
 }
 
 // Placed reports whether a worker or another peer has the task.
-func (v TaskView) Placed() bool { return v.State > raygo.PendingNodeAssignment }
+func (v TaskView) Placed() bool { return v.State > model.PendingNodeAssignment }
 
 func (a *attempt) view() TaskView {
 	cl := a.class
@@ -71,7 +71,7 @@ func (a *attempt) view() TaskView {
 }
 
 // Attempt is the attempt of a task that is here and not yet reported.
-func (j *Job) Attempt(id raygo.TaskID) (TaskView, bool) {
+func (j *Job) Attempt(id model.TaskID) (TaskView, bool) {
 	if a := j.attempts[id]; a != nil {
 		return a.view(), true
 	}
@@ -87,7 +87,7 @@ func (j *Job) Attempts() (all []msg.Mark) {
 }
 
 // Process is the worker that has a task, if any, and whether it is being ended.
-func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
+func (j *Job) Process(id model.TaskID) (proc model.ProcID, ending bool) {
 	if a := j.attempts[id]; a != nil && a.worker != nil {
 		return a.worker.proc, a.worker.state == stopping
 	}
@@ -95,7 +95,7 @@ func (j *Job) Process(id raygo.TaskID) (proc raygo.ProcID, ending bool) {
 }
 
 // Why says in a sentence why an attempt is where it is; "" if it is not here.
-func (j *Job) Why(id raygo.TaskID) string {
+func (j *Job) Why(id model.TaskID) string {
 	const awaitsStore = "it waits in worker %d for free space in the object store for %s; its CPU is released meanwhile"
 	switch a := j.attempts[id]; {
 	case a == nil:
@@ -106,15 +106,15 @@ func (j *Job) Why(id raygo.TaskID) string {
 		return "it has its resources and waits for a worker process to start"
 	case a.held:
 		return "it has its resources, and starts when the job's log has stored where it runs"
-	case a.worker.awaitsStore && a.state == raygo.PendingArgsFetch:
+	case a.worker.awaitsStore && a.state == model.PendingArgsFetch:
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "its arguments")
 	case a.worker.awaitsStore:
 		return fmt.Sprintf(awaitsStore, a.worker.pid, "a value that it stores")
 	case a.serves:
 		return fmt.Sprintf("it is alive in process %d", a.worker.pid)
-	case a.state == raygo.PendingArgsFetch:
+	case a.state == model.PendingArgsFetch:
 		return "it has its resources, and its arguments are being fetched"
-	case a.state == raygo.SubmittedToWorker:
+	case a.state == model.SubmittedToWorker:
 		return fmt.Sprintf("it is queued in process %d, which still runs the previous task", a.worker.pid)
 	default:
 		return fmt.Sprintf("it runs in process %d", a.worker.pid)
@@ -137,12 +137,12 @@ func (cl *Class) Why(waiting int) string {
 
 // Demand counts the tasks of a class that wait for a slot.
 type Demand struct {
-	Job      raygo.JobID
+	Job      model.JobID
 	Class    msg.ClassID
 	Function string
 	// Shape is the resources that one task needs.
 	Shape    map[string]float64
-	Strategy raygo.Strategy
+	Strategy model.Strategy
 	Count    int
 
 	// Infeasible says why no peer could run the tasks. Only their owner knows, so it is "" at an
@@ -209,7 +209,7 @@ func (j *Job) HasScript() bool {
 func (x *Executor) Actors() int { return len(x.actors) }
 
 // IsWorker reports whether a process is one of the workers.
-func (x *Executor) IsWorker(id raygo.ProcID) bool { return x.byProc[id] != nil }
+func (x *Executor) IsWorker(id model.ProcID) bool { return x.byProc[id] != nil }
 
 // WorkerStates are all that a WorkerView can have.
 func WorkerStates() []string { return []string{"STARTING", "IDLE", "BUSY", "BLOCKED", "STOPPING"} }
@@ -218,20 +218,20 @@ func WorkerStates() []string { return []string{"STARTING", "IDLE", "BUSY", "BLOC
 type WorkerView struct {
 	ID    msg.WorkerID
 	PID   int
-	Job   raygo.JobID
+	Job   model.JobID
 	State string
 	GPUs  string
-	Task  raygo.TaskID
+	Task  model.TaskID
 	Func  string
 	Calls int
 
 	// Actor is the actor whose process the worker is. It is zero for a worker of the pool.
-	Actor      raygo.TaskID
+	Actor      model.TaskID
 	ActorClass string
 
 	// Resting has the options of an idle actor that has checkpoints and is in no placement group, and is
 	// nil for other workers. Such an actor can move to another peer at no loss.
-	Resting *raygo.Options
+	Resting *model.Options
 
 	// Class, Attempt and Began describe the task that the worker executes.
 	Class   msg.ClassID
@@ -244,7 +244,7 @@ func (x *Executor) Workers() []WorkerView {
 	vs := make([]WorkerView, 0, len(x.workers))
 	for w := range x.allWorkers {
 		v := WorkerView{ID: w.id, PID: w.pid, Job: w.key.job, Calls: w.calls}
-		v.GPUs = strings.Join(w.devices[raygo.GPU], ",")
+		v.GPUs = strings.Join(w.devices[model.GPU], ",")
 		v.State, v.Actor = WorkerStates()[w.state], w.actorID()
 		if w.actor != nil {
 			v.ActorClass = w.actor.creation.class.opts.Actor.Class
@@ -262,12 +262,12 @@ func (x *Executor) Workers() []WorkerView {
 }
 
 // RunsNow is the task that a worker executes, if any.
-func (x *Executor) RunsNow(id msg.WorkerID) (task raygo.TaskID, function string, attempt uint32) {
+func (x *Executor) RunsNow(id msg.WorkerID) (task model.TaskID, function string, attempt uint32) {
 	if w := x.workers[id]; w != nil && w.current() != nil {
 		t := w.current()
 		return t.Task, t.class.function, t.Attempt
 	}
-	return raygo.TaskID{}, "", 0
+	return model.TaskID{}, "", 0
 }
 
 // Capacity is the machine's total and free resources.
@@ -275,12 +275,12 @@ func (x *Executor) Capacity() (total, free map[string]float64) {
 	l := x.led
 	total, free = map[string]float64{}, map[string]float64{}
 	if l.gpus > 0 {
-		total[raygo.GPU], free[raygo.GPU] = float64(l.gpus), l.freeGPUs().Float()
+		total[model.GPU], free[model.GPU] = float64(l.gpus), l.freeGPUs().Float()
 	}
 	for i, name := range l.names {
 		total[name], free[name] = l.total[i].Float(), l.free[i].Float()
 	}
-	total[raygo.Memory], free[raygo.Memory] = float64(l.total[memory]), float64(l.free[memory])
+	total[model.Memory], free[model.Memory] = float64(l.total[memory]), float64(l.free[memory])
 	return total, free
 }
 

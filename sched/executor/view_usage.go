@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -32,7 +32,7 @@ func (p Phase) MakesProgress() bool {
 
 // Use is a task, an actor or a bundle that has resources of this machine.
 type Use struct {
-	Job   raygo.JobID
+	Job   model.JobID
 	Phase Phase
 
 	// CPU and GPU are the amounts that it has. A CPU that it has lent back is left out.
@@ -41,7 +41,7 @@ type Use struct {
 	InBundle bool
 
 	// Task, Function and Began describe what runs. They are zero for a bundle.
-	Task     raygo.TaskID
+	Task     model.TaskID
 	Function string
 	Began    time.Time
 	// Worker and PID identify its process.
@@ -53,13 +53,13 @@ type Use struct {
 
 // AddTo adds all that the Use has to amounts, by the names of the resources.
 func (u *Use) AddTo(amounts map[string]float64) {
-	amounts[raygo.CPU] += u.CPU
-	amounts[raygo.GPU] += u.GPU
+	amounts[model.CPU] += u.CPU
+	amounts[model.GPU] += u.GPU
 	for _, a := range u.slot.demand.amounts {
 		switch a.index {
 		case cpu:
 		case memory:
-			amounts[raygo.Memory] += float64(a.q)
+			amounts[model.Memory] += float64(a.q)
 		default:
 			amounts[u.slot.ledger.names[a.index]] += a.q.Float()
 		}
@@ -84,7 +84,7 @@ func (x *Executor) Uses(f func(*Use)) {
 		u = w.use()
 		report()
 	}
-	byID := func(a, b raygo.TaskID) int { return slices.Compare(a[:], b[:]) }
+	byID := func(a, b model.TaskID) int { return slices.Compare(a[:], b[:]) }
 	for _, id := range slices.SortedFunc(maps.Keys(x.groups), byID) {
 		for _, b := range x.groups[id].bundles {
 			u = Use{Job: b.job.id, slot: &b.slot}
@@ -110,7 +110,7 @@ func (w *worker) use() Use {
 	switch {
 	case a == w.bound:
 		u.Phase = PhaseStarting
-	case a.state == raygo.PendingArgsFetch:
+	case a.state == model.PendingArgsFetch:
 		u.Phase = PhaseFetching
 	case msg.IsScript(&a.class.opts):
 		u.Phase = PhaseScript

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,7 +20,7 @@ const (
 // poolKey says which tasks a worker can serve. The job is part of it, so that no program can map
 // another's objects or meet its leftovers.
 type poolKey struct {
-	job     raygo.JobID
+	job     model.JobID
 	env     string
 	devices msg.DeviceChoice
 
@@ -47,7 +47,7 @@ type worker struct {
 
 	// proc and pid identify the process in its job and on this machine. They are 0 until it has
 	// started.
-	proc raygo.ProcID
+	proc model.ProcID
 	pid  int
 
 	state workerState
@@ -106,7 +106,7 @@ type worker struct {
 
 	// killedFor is the failure to report for its task, if this peer kills it for a timeout, for
 	// memory or for a lost bundle.
-	killedFor *raygo.Failure
+	killedFor *model.Failure
 
 	// childUntil is until when the CPU that the blocked worker has lent is kept for a child of its
 	// task: see child.go.
@@ -135,7 +135,7 @@ func (x *Executor) count(is func(*worker) bool) (n int) {
 }
 
 // cpus is the number of whole CPUs, at least 1. So many idle workers of one poolKey are kept warm.
-func (x *Executor) cpus() int { return max(1, int(x.led.total[cpu]/raygo.Unit)) }
+func (x *Executor) cpus() int { return max(1, int(x.led.total[cpu]/model.Unit)) }
 
 // keptWarm is how many idle workers are kept warm in all.
 func (x *Executor) keptWarm() int { return max(x.cpus(), x.cfg.MaxWorkers/warmShare) }
@@ -235,7 +235,7 @@ func (cl *Class) startWorker(devices workerDevices) *worker {
 	j.workers++
 	x.step.Emit(&msg.StartWorker{
 		Worker: w.id, Job: j.id, Env: cl.opts.Env, Memory: key.memory,
-		GPUs: devices[raygo.GPU], Accelerators: devices.accelerators(),
+		GPUs: devices[model.GPU], Accelerators: devices.accelerators(),
 	})
 	w.watchProgram()
 	return w
@@ -354,15 +354,15 @@ func (x *Executor) workerGone(e *msg.WorkerGone) {
 		case !hasBegun:
 			a.giveBack()
 		case a.over || a.cancelled:
-			a.end(msg.TaskResult{Status: raygo.StatusCancelled, Cancel: raygo.CancelStopped})
+			a.end(msg.TaskResult{Status: model.StatusCancelled, Cancel: model.CancelStopped})
 		case w.spared: // the task that was meant has ended just in time
 			a.giveBack()
 		case w.preempted(a, e):
-			a.end(msg.TaskResult{Status: raygo.StatusNotStarted})
+			a.end(msg.TaskResult{Status: model.StatusNotStarted})
 		default:
 			f := w.causeOfDeath(a, e)
 			f.PID = w.pid
-			a.end(msg.TaskResult{Status: raygo.StatusDied, Failure: f})
+			a.end(msg.TaskResult{Status: model.StatusDied, Failure: f})
 		}
 	}
 	x.host.Detach(w.proc)
@@ -380,15 +380,15 @@ func (w *worker) preempted(a *attempt, e *msg.WorkerGone) bool {
 
 // causeOfDeath returns the failure of the attempt that a worker ran when its process ended. It also
 // counts a kill for memory by the kernel.
-func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *raygo.Failure {
+func (w *worker) causeOfDeath(a *attempt, e *msg.WorkerGone) *model.Failure {
 	switch {
 	case w.killedFor != nil:
 		return w.killedFor
 	case e.OOM != "":
 		w.killedForMemory(a, e.OOM)
-		return raygo.Fail(raygo.CodeOutOfMemory, "its worker was killed: %s", e.OOM)
+		return model.Fail(model.CodeOutOfMemory, "its worker was killed: %s", e.OOM)
 	}
-	return raygo.Fail(raygo.CodeWorkerCrashed, "its worker process %d ended: %s", w.pid, e.Reason)
+	return model.Fail(model.CodeWorkerCrashed, "its worker process %d ended: %s", w.pid, e.Reason)
 }
 
 // forget drops the record of a worker whose process has ended.

@@ -1,12 +1,12 @@
 package failover
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // ownerOf returns the other peer that this one takes for a job's owner, or "".
-func (f *Jobs) ownerOf(id raygo.JobID) string {
+func (f *Jobs) ownerOf(id model.JobID) string {
 	if c := f.copies[id]; c != nil {
 		return c.log.Leader()
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
@@ -137,7 +137,7 @@ func (c *Replica) logSelfProgress() {
 func (r *Roster) KeepsOwnMessages() bool { return r.self.keepsMessages() }
 
 // Keep is [Session.Say] for a message of the owner's own peer. The caller then applies the message.
-func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
+func (r *Roster) Keep(m msg.Message, options *model.Options) {
 	s := r.self.session
 	s.objects.Note(m)
 	s.keep(m, m, options)
@@ -148,7 +148,7 @@ func (r *Roster) Keep(m msg.Message, options *raygo.Options) {
 }
 
 // Freed says that the bytes of an object are no longer at the owner's peer. r may be nil.
-func (r *Roster) Freed(id raygo.ObjectID) {
+func (r *Roster) Freed(id model.ObjectID) {
 	if r != nil && r.self.session != nil {
 		r.self.session.Freed(id)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -53,7 +53,7 @@ func newNetwork(t *testing.T) *network {
 
 func (m *member) log() *Replica { return m.copies[theJob] }
 
-func (m *member) Open(id raygo.JobID, peer string) {
+func (m *member) Open(id model.JobID, peer string) {
 	if other := m.net.peers[peer]; other.sessions[id] == nil {
 		other.Jobs.Open(id, m.name, true)
 		m.log().roster.Opened(peer)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/timers"
 	"github.com/raygo/raygo/sched/job"
@@ -38,28 +38,28 @@ const (
 // Core is the rest of the scheduler, as failover needs it.
 type Core interface {
 	// Open makes a job of this peer known to another, unless it is. That leads to Roster.Opened.
-	Open(id raygo.JobID, peer string)
+	Open(id model.JobID, peer string)
 	// Own makes this peer the owner of a job, and calls Proclaim. It reports false while the job is
 	// still closing here.
 	Own(c *Replica, state *job.State) bool
 	// Close ends a job at this peer alone. With force its tasks have no time to clean up.
-	Close(id raygo.JobID, reason string, force bool)
+	Close(id model.JobID, reason string, force bool)
 	// End ends a job whose log has ended.
-	End(id raygo.JobID)
+	End(id model.JobID)
 	// Move gives another peer's job a new owner, or a new link to its owner.
-	Move(id raygo.JobID, owner string)
+	Move(id model.JobID, owner string)
 	// Introduce tells a peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
 	// Attempts lists the tasks of a job that this peer's executor has.
-	Attempts(id raygo.JobID) []msg.Mark
+	Attempts(id model.JobID) []msg.Mark
 	// HasActors reports whether it has an actor of the job that is no proxy.
-	HasActors(id raygo.JobID) bool
+	HasActors(id model.JobID) bool
 	// HasDriver reports whether the program that started the job is connected to it.
-	HasDriver(id raygo.JobID) bool
+	HasDriver(id model.JobID) bool
 	// Holdings lists the bundles of a job that it has.
-	Holdings(id raygo.JobID) []msg.Holding
+	Holdings(id model.JobID) []msg.Holding
 	// Yield makes this peer an executor of a job that it has owned until now. Its processes go on.
-	Yield(id raygo.JobID, to string, s *Session)
+	Yield(id model.JobID, to string, s *Session)
 }
 
 // Owner is a job that this peer owns. Peers may be this one.
@@ -99,20 +99,20 @@ type Jobs struct {
 
 	// copies has the jobs whose log this peer keeps, rosters those that it owns, and sessions those
 	// of other owners that it has open.
-	copies   map[raygo.JobID]*Replica
-	rosters  map[raygo.JobID]*Roster
-	sessions map[raygo.JobID]*Session
+	copies   map[model.JobID]*Replica
+	rosters  map[model.JobID]*Roster
+	sessions map[model.JobID]*Session
 
 	// damaged has the jobs whose logs were set aside here, up to maxCopies of them.
-	damaged map[raygo.JobID]bool
+	damaged map[model.JobID]bool
 
 	// farewells has the jobs that this peer has stopped owning within the last ownerWait.
-	farewells map[raygo.JobID]*farewell
+	farewells map[model.JobID]*farewell
 
 	// ended has the latest jobs whose log this peer has seen end, at most maxEnded.
-	ended []raygo.JobID
+	ended []model.JobID
 	// closed has the latest jobs whose copy here was closed without damage, at most maxEnded.
-	closed []raygo.JobID
+	closed []model.JobID
 
 	// touched has the copies that must run, and full the sessions whose outbox has passed
 	// maxOutbox. Run empties both at the end of the step.
@@ -121,7 +121,7 @@ type Jobs struct {
 
 	// timers says when the copy or the session of a job is due. Entries are never removed early, so
 	// some are stale.
-	timers timers.Heap[raygo.JobID]
+	timers timers.Heap[model.JobID]
 
 	// writes and session are the last numbers that were given to a WriteLog and to a session.
 	writes  uint64
@@ -149,8 +149,8 @@ func New(cfg msg.Config, step *msg.Step, peers *presence.Table, core Core) *Jobs
 	return &Jobs{
 		step: step, peers: peers, core: core, self: cfg.Self, disk: cfg.Disk, transient: cfg.Transient,
 		links: map[string]*link{}, transients: map[string]bool{},
-		copies: map[raygo.JobID]*Replica{}, rosters: map[raygo.JobID]*Roster{}, sessions: map[raygo.JobID]*Session{},
-		farewells: map[raygo.JobID]*farewell{}, damaged: map[raygo.JobID]bool{},
+		copies: map[model.JobID]*Replica{}, rosters: map[model.JobID]*Roster{}, sessions: map[model.JobID]*Session{},
+		farewells: map[model.JobID]*farewell{}, damaged: map[model.JobID]bool{},
 	}
 }
 
@@ -168,8 +168,8 @@ func (f *Jobs) Stopped() bool { return f.stopped }
 func (f *Jobs) Copies() []*Replica { return inOrder(f.copies) }
 
 // inOrder returns the values of a map by job ID.
-func inOrder[T any](m map[raygo.JobID]T) (all []T) {
-	for _, id := range slices.SortedFunc(maps.Keys(m), func(a, b raygo.JobID) int {
+func inOrder[T any](m map[model.JobID]T) (all []T) {
+	for _, id := range slices.SortedFunc(maps.Keys(m), func(a, b model.JobID) int {
 		return bytes.Compare(a[:], b[:])
 	}) {
 		all = append(all, m[id])
@@ -394,7 +394,7 @@ func (f *Jobs) owns(from string, m *msg.Owns) {
 }
 
 // Done says that nothing of a job runs here any more.
-func (f *Jobs) Done(id raygo.JobID) {
+func (f *Jobs) Done(id model.JobID) {
 	if c := f.copies[id]; c != nil {
 		c.scheduleRun()
 	}

@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-var theJob = raygo.JobID{1}
+var theJob = model.JobID{1}
 
 // rig is one peer's failover, with links to a, b and c. It stands in for the rest of the core.
 type rig struct {
@@ -51,24 +51,24 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-func (r *rig) Yield(raygo.JobID, string, *Session) { r.lost = append(r.lost, "ownership") }
+func (r *rig) Yield(model.JobID, string, *Session) { r.lost = append(r.lost, "ownership") }
 
-func (*rig) Open(raygo.JobID, string)           {}
+func (*rig) Open(model.JobID, string)           {}
 func (*rig) Own(*Replica, *job.State) bool      { return false }
-func (*rig) Move(raygo.JobID, string)           {}
+func (*rig) Move(model.JobID, string)           {}
 func (*rig) Introduce(string, msg.ClassID)      {}
-func (*rig) Attempts(raygo.JobID) []msg.Mark    { return nil }
-func (*rig) HasActors(raygo.JobID) bool         { return false }
-func (*rig) HasDriver(raygo.JobID) bool         { return false }
+func (*rig) Attempts(model.JobID) []msg.Mark    { return nil }
+func (*rig) HasActors(model.JobID) bool         { return false }
+func (*rig) HasDriver(model.JobID) bool         { return false }
 func (*rig) Questions(string) []msg.Request     { return nil }
-func (*rig) Holdings(raygo.JobID) []msg.Holding { return nil }
+func (*rig) Holdings(model.JobID) []msg.Holding { return nil }
 func (*rig) Joined(string, bool)                {}
 func (*rig) Keepers([]string)                   {}
-func (*rig) End(raygo.JobID)                    {}
+func (*rig) End(model.JobID)                    {}
 func (*rig) Hear(string, msg.Message)           {}
 func (*rig) Absent(string, string)              {}
 
-func (r *rig) Close(raygo.JobID, string, bool) { r.lost = append(r.lost, "job") }
+func (r *rig) Close(model.JobID, string, bool) { r.lost = append(r.lost, "job") }
 func (r *rig) Lose(peer, _ string)             { r.lost = append(r.lost, peer) }
 
 // answers checks what is sent in answer to a message.
@@ -99,9 +99,9 @@ func TestAnExecutorRepeatsWhatTheNextOwnerLacks(t *testing.T) {
 	r := newRig(t)
 	s := r.Jobs.Open(theJob, "a", true)
 	r.answers("a", &msg.Owns{Job: theJob, Term: 2, Followers: []string{"b"}}, "Rejoin Inventory")
-	task := raygo.NewTaskID(theJob, 1, 1)
-	s.Say(&msg.Submit{Proc: 1, Task: task}, &raygo.Options{NumReturns: 1})
-	s.Say(&msg.Want{Proc: 1, Objects: []raygo.ObjectID{task.Object(0), task.Object(1)}}, nil)
+	task := model.NewTaskID(theJob, 1, 1)
+	s.Say(&msg.Submit{Proc: 1, Task: task}, &model.Options{NumReturns: 1})
+	s.Say(&msg.Want{Proc: 1, Objects: []model.ObjectID{task.Object(0), task.Object(1)}}, nil)
 	s.Say(&msg.Put{Proc: 1}, nil)
 	s.Answered(&msg.Notify{Proc: 1, Object: task.Object(1), Wanted: true})
 	r.PeerDown("a")

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
 )
@@ -163,7 +163,7 @@ func (f *Jobs) CanHandOver() bool {
 
 // weight is a peer's rendezvous score for a job. It is FNV-1a, mixed as in MurmurHash3 since FNV leaves
 // the high bits of short inputs alike.
-func weight(id raygo.JobID, peer string) uint64 {
+func weight(id model.JobID, peer string) uint64 {
 	h := uint64(0xcbf29ce484222325)
 	for _, b := range append(id[:], peer...) {
 		h = (h ^ uint64(b)) * 0x100000001b3

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -22,7 +22,7 @@ const (
 )
 
 // HasLease reports whether this peer may make and serve direct calls of a job.
-func (f *Jobs) HasLease(id raygo.JobID) bool {
+func (f *Jobs) HasLease(id model.JobID) bool {
 	s := f.sessions[id]
 	if s == nil {
 		c := f.copies[id]
@@ -65,7 +65,7 @@ func (s *Session) askFollowersIn(d time.Duration) {
 }
 
 // hasLostOwner reports whether this peer follows a job's log, and has no link to the owner that it knows.
-func (f *Jobs) hasLostOwner(id raygo.JobID) bool {
+func (f *Jobs) hasLostOwner(id model.JobID) bool {
 	c := f.copies[id]
 	return c != nil && c.state != nil && c.roster == nil && c.state.Owner != f.self && f.links[c.state.Owner] == nil
 }
@@ -89,10 +89,10 @@ func (s *Session) isOwnerLostToAll() bool {
 }
 
 // isElected reports whether this peer is about to take a job over.
-func (f *Jobs) isElected(id raygo.JobID) bool { return f.copies[id] != nil && f.copies[id].elected }
+func (f *Jobs) isElected(id model.JobID) bool { return f.copies[id] != nil && f.copies[id].elected }
 
 // sayOwnerless answers a session that seeks an owner, if this peer has lost that too.
-func (f *Jobs) sayOwnerless(peer string, id raygo.JobID) {
+func (f *Jobs) sayOwnerless(peer string, id model.JobID) {
 	if f.hasLostOwner(id) {
 		f.send(peer, &msg.Ownerless{Job: id})
 	}

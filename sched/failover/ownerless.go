@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -97,10 +97,10 @@ func (s *Session) timedOut() {
 }
 
 // noteEnd remembers that a job's log has ended, for the sessions that are out of reach.
-func (f *Jobs) noteEnd(id raygo.JobID) { f.ended = appendLatest(f.ended, id) }
+func (f *Jobs) noteEnd(id model.JobID) { f.ended = appendLatest(f.ended, id) }
 
 // appendLatest appends to a list, and drops its oldest job at maxEnded.
-func appendLatest(jobs []raygo.JobID, id raygo.JobID) []raygo.JobID {
+func appendLatest(jobs []model.JobID, id model.JobID) []model.JobID {
 	if len(jobs) == maxEnded {
 		jobs = jobs[1:]
 	}

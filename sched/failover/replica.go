@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
@@ -15,7 +15,7 @@ import (
 // Replica is a job's log at this peer, and the state that it leads to.
 type Replica struct {
 	f   *Jobs
-	id  raygo.JobID
+	id  model.JobID
 	log *replica.Log
 
 	// state is what the log's entries lead to. At the owner it includes entries that are not
@@ -83,7 +83,7 @@ type Replica struct {
 }
 
 // newReplica makes the record of a job's log. The caller must set its log.
-func (f *Jobs) newReplica(id raygo.JobID) *Replica {
+func (f *Jobs) newReplica(id model.JobID) *Replica {
 	c := &Replica{f: f, id: id, recheck: true}
 	f.copies[id] = c
 	delete(f.damaged, id)
@@ -165,7 +165,7 @@ func (c *Replica) State() (s *job.State, owner string) {
 
 // View describes a copy of a log. Its lists leave this peer out.
 type View struct {
-	Job raygo.JobID
+	Job model.JobID
 
 	// Owner is the peer that leads the log, or "" if none is in reach.
 	Owner string
@@ -310,7 +310,7 @@ func (c *Replica) drop(why error) {
 }
 
 // noteDamaged remembers why this peer lacks the log of a job.
-func (f *Jobs) noteDamaged(id raygo.JobID) {
+func (f *Jobs) noteDamaged(id model.JobID) {
 	if len(f.damaged) < maxCopies {
 		f.damaged[id] = true
 	}

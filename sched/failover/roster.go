@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
@@ -24,7 +24,7 @@ const GivenUp = "its owner had declared this peer dead"
 // Roster is the owner's side of a job's sessions. Every job has one, for as long as this peer owns it.
 type Roster struct {
 	f     *Jobs
-	id    raygo.JobID
+	id    model.JobID
 	owner Owner
 	state *job.State
 

@@ -3,7 +3,7 @@ package failover
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -73,7 +73,7 @@ func scriptWait(grace time.Duration) time.Duration {
 
 // OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one. The time
 // that followers in reach need to elect one does not count, so the answer may lie ahead.
-func (f *Jobs) OwnerlessSince(id raygo.JobID) time.Time {
+func (f *Jobs) OwnerlessSince(id model.JobID) time.Time {
 	switch s, c := f.sessions[id], f.copies[id]; {
 	case s != nil && !s.ownerless.IsZero():
 		return s.ownerless.Add(s.timeWithFollowers())

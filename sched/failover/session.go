@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
@@ -15,7 +15,7 @@ import (
 // broken link. It lasts until the job closes here.
 type Session struct {
 	f   *Jobs
-	job raygo.JobID
+	job model.JobID
 
 	// id tells this session from all others of this peer, those of its earlier runs included.
 	id uint64
@@ -64,11 +64,11 @@ type Session struct {
 	objects Stored
 
 	// procs has the answers that each process here still waits for, to ask the next owner again.
-	procs map[raygo.ProcID]*waits
+	procs map[model.ProcID]*waits
 }
 
 // Open begins a session with the owner of a job.
-func (f *Jobs) Open(id raygo.JobID, owner string, hasLog bool) *Session {
+func (f *Jobs) Open(id model.JobID, owner string, hasLog bool) *Session {
 	s := f.newSession(id, owner)
 	s.last.NoLog = !hasLog
 	f.sessions[id] = s
@@ -76,11 +76,11 @@ func (f *Jobs) Open(id raygo.JobID, owner string, hasLog bool) *Session {
 }
 
 // newSession numbers a session by the time, which no earlier run of this peer has used.
-func (f *Jobs) newSession(id raygo.JobID, owner string) *Session {
+func (f *Jobs) newSession(id model.JobID, owner string) *Session {
 	f.session = max(f.session+1, uint64(f.step.Now.UnixNano()))
 	return &Session{
 		f: f, job: id, id: f.session, owner: owner, offers: map[string]*msg.Owns{},
-		objects: Stored{}, procs: map[raygo.ProcID]*waits{},
+		objects: Stored{}, procs: map[model.ProcID]*waits{},
 	}
 }
 
@@ -120,7 +120,7 @@ func (s *Session) giveUp(reason string) {
 // Say sends the owner a numbered message, now or when there is an owner, and keeps it until that is
 // confirmed. The caller must not change the message afterwards. It must be one that the wire does not
 // split. For a Submit, options are those of its class.
-func (s *Session) Say(m msg.Message, options *raygo.Options) { s.say(m, m, options) }
+func (s *Session) Say(m msg.Message, options *model.Options) { s.say(m, m, options) }
 
 // Report is Say for results. A Done also says how many slots the owner has here. That part is true only for
 // the present link, so it is sent but never repeated.
@@ -135,7 +135,7 @@ func (s *Session) Report(done *msg.Done) {
 
 // say numbers a message to the owner, and sends it if an owner is there. now is the message. again
 // is what the outbox keeps, and sends in its place after a broken link or to the next owner.
-func (s *Session) say(now, again msg.Message, options *raygo.Options) {
+func (s *Session) say(now, again msg.Message, options *model.Options) {
 	s.objects.Note(now)
 	if s.uninvited() {
 		s.sentUnnumbered = true
@@ -153,7 +153,7 @@ func (s *Session) say(now, again msg.Message, options *raygo.Options) {
 }
 
 // keep gives a message the next number, and puts it into the outbox.
-func (s *Session) keep(now, again msg.Message, options *raygo.Options) {
+func (s *Session) keep(now, again msg.Message, options *model.Options) {
 	s.lastNumber++
 	s.Asked(now, options)
 	s.outbox.Add(again, sizeOf(again))
@@ -164,7 +164,7 @@ func (s *Session) keep(now, again msg.Message, options *raygo.Options) {
 func (s *Session) uninvited() bool { return s.last.Term == 0 && s.last.NoLog }
 
 // Asked notes which answers a process here waits for after a message. Say does so by itself.
-func (s *Session) Asked(message msg.Message, options *raygo.Options) {
+func (s *Session) Asked(message msg.Message, options *model.Options) {
 	if s == nil {
 		return
 	}
@@ -223,7 +223,7 @@ func sizeOf(message msg.Message) int {
 }
 
 // Freed says that the bytes of an object are no longer here.
-func (s *Session) Freed(id raygo.ObjectID) { delete(s.objects, id) }
+func (s *Session) Freed(id model.ObjectID) { delete(s.objects, id) }
 
 // HasObjects reports whether there is a session, and bytes of its job's objects are here.
 func (s *Session) HasObjects() bool { return s != nil && len(s.objects) > 0 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -110,7 +110,7 @@ func TestWhatASessionKeepsIsBounded(t *testing.T) {
 func TestASessionCountsStoredObjectsWhileItHasNoOwner(t *testing.T) {
 	r, s := joinedSession(t)
 	r.PeerUp("b", true, false)
-	task := raygo.NewTaskID(theJob, 1, 1)
+	task := model.NewTaskID(theJob, 1, 1)
 	stored, inline := task.Object(0), task.Object(1)
 	s.Say(&msg.Put{Proc: 1, Object: stored, Value: msg.Value{Kind: msg.Stored, Store: stored}}, nil)
 	s.Say(&msg.Put{Proc: 1, Object: inline, Value: msg.Value{Bytes: []byte{1}}}, nil)

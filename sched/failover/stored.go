@@ -1,12 +1,12 @@
 package failover
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Stored is the objects of another peer's job whose bytes are here. It follows what the owner is told.
-type Stored map[raygo.ObjectID]struct{}
+type Stored map[model.ObjectID]struct{}
 
 // Note updates the set by what a message to the owner says of stored objects.
 func (s Stored) Note(message msg.Message) {
@@ -40,7 +40,7 @@ func (s Stored) NoteResult(r *msg.TaskResult) {
 }
 
 // made adds an object if its value is stored under its own ID.
-func (s Stored) made(id raygo.ObjectID, v *msg.Value) {
+func (s Stored) made(id model.ObjectID, v *msg.Value) {
 	if v.Kind == msg.Stored && v.Store == id {
 		s[id] = struct{}{}
 	}

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -16,14 +16,14 @@ type waits struct {
 	// questions are the requests that must be repeated to the next owner. results are the objects
 	// whose values the process gets without asking, and has not had yet.
 	questions map[question]asked
-	results   map[raygo.ObjectID]result
+	results   map[model.ObjectID]result
 }
 
 // question is what an answer is matched by: a value in some mode, a stream, or a cancel.
 type question struct {
-	object raygo.ObjectID
-	mode   raygo.WantMode
-	stream raygo.TaskID
+	object model.ObjectID
+	mode   model.WantMode
+	stream model.TaskID
 	cancel uint32
 }
 
@@ -42,15 +42,15 @@ type result struct {
 }
 
 func newWaits() *waits {
-	return &waits{questions: map[question]asked{}, results: map[raygo.ObjectID]result{}}
+	return &waits{questions: map[question]asked{}, results: map[model.ObjectID]result{}}
 }
 
 // asked notes which answers the request with number n will have.
-func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
+func (w *waits) asked(n uint64, request msg.Request, options *model.Options) {
 	proc := request.Asker()
-	want := func(id raygo.ObjectID, mode raygo.WantMode) {
+	want := func(id model.ObjectID, mode model.WantMode) {
 		w.questions[question{object: id, mode: mode}] = asked{
-			n, &msg.Want{Proc: proc, Mode: mode, Objects: []raygo.ObjectID{id}},
+			n, &msg.Want{Proc: proc, Mode: mode, Objects: []model.ObjectID{id}},
 		}
 	}
 	switch r := request.(type) {
@@ -85,13 +85,13 @@ func (w *waits) asked(n uint64, request msg.Request, options *raygo.Options) {
 		w.questions[question{stream: r.Task}] = asked{n, r}
 	case *msg.StreamClose:
 		delete(w.questions, question{stream: r.Task})
-		delete(w.results, r.Task.Object(raygo.StreamIndex))
+		delete(w.results, r.Task.Object(model.StreamIndex))
 	}
 }
 
 // hold adds refs, which may be negative, to the count of each object, and forgets an object whose
 // count is no longer positive. An object keeps the n with which it was first held.
-func (w *waits) hold(n uint64, refs int, ids ...raygo.ObjectID) {
+func (w *waits) hold(n uint64, refs int, ids ...model.ObjectID) {
 	for _, id := range ids {
 		r, known := w.results[id]
 		if !known {
@@ -126,9 +126,9 @@ func (w *waits) answered(answer msg.Answer) bool {
 
 // again returns the messages that ask once more what those up to number heard had asked. Later ones are
 // repeated anyway.
-func (w *waits) again(jobID raygo.JobID, proc raygo.ProcID, heard uint64) (out []msg.Message) {
+func (w *waits) again(jobID model.JobID, proc model.ProcID, heard uint64) (out []msg.Message) {
 	results := slices.SortedFunc(maps.Keys(w.results), job.ByObjectID)
-	results = slices.DeleteFunc(results, func(id raygo.ObjectID) bool { return w.results[id].n > heard })
+	results = slices.DeleteFunc(results, func(id model.ObjectID) bool { return w.results[id].n > heard })
 	for part := range slices.Chunk(results, partSize) {
 		out = append(out, &msg.Awaits{Job: jobID, Proc: proc, Objects: part})
 	}

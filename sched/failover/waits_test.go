@@ -5,22 +5,22 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestWhatTheNextOwnerIsAskedAgain(t *testing.T) {
-	task := raygo.NewTaskID(theJob, 1, 1)
-	objects := []raygo.ObjectID{task.Object(0)}
-	call, plain := &msg.Submit{Task: task}, raygo.Options{NumReturns: 1}
+	task := model.NewTaskID(theJob, 1, 1)
+	objects := []model.ObjectID{task.Object(0)}
+	call, plain := &msg.Submit{Task: task}, model.Options{NumReturns: 1}
 	for name, test := range map[string]struct {
-		options  raygo.Options
+		options  model.Options
 		requests []msg.Request
 		want     string
 	}{
 		"a call":                   {plain, []msg.Request{call}, "Awaits"},
-		"a call without a result":  {raygo.Options{}, []msg.Request{call}, ""},
-		"a generator":              {raygo.Options{Generator: true}, []msg.Request{call}, "StreamOpen"},
+		"a call without a result":  {model.Options{}, []msg.Request{call}, ""},
+		"a generator":              {model.Options{Generator: true}, []msg.Request{call}, "StreamOpen"},
 		"a borrowed result":        {plain, []msg.Request{&msg.Borrow{Objects: objects}}, "Awaits"},
 		"a result lent to the job": {plain, []msg.Request{&msg.Borrow{Objects: objects, ForJob: true}}, ""},
 		"a released result":        {plain, []msg.Request{call, &msg.Release{Objects: objects}}, ""},
@@ -28,7 +28,7 @@ func TestWhatTheNextOwnerIsAskedAgain(t *testing.T) {
 			plain, []msg.Request{call, &msg.Release{Objects: objects, ForJob: true}}, "Awaits",
 		},
 		"a cancel":                   {plain, []msg.Request{&msg.Cancel{Request: 1}}, "Cancel"},
-		"a cancel without an answer": {plain, []msg.Request{&msg.Cancel{Why: &raygo.Failure{}}}, ""},
+		"a cancel without an answer": {plain, []msg.Request{&msg.Cancel{Why: &model.Failure{}}}, ""},
 	} {
 		w := newWaits()
 		for i, request := range test.requests {
@@ -45,8 +45,8 @@ func TestWhatTheNextOwnerIsAskedAgain(t *testing.T) {
 }
 
 func TestAResultIsStillAwaitedOnceItIsSafe(t *testing.T) {
-	task, w := raygo.NewTaskID(theJob, 1, 1), newWaits()
-	w.asked(1, &msg.Submit{Task: task, Proc: 1}, &raygo.Options{NumReturns: 1})
+	task, w := model.NewTaskID(theJob, 1, 1), newWaits()
+	w.asked(1, &msg.Submit{Task: task, Proc: 1}, &model.Options{NumReturns: 1})
 	w.answered(&msg.Notify{Proc: 1, Object: task.Object(0), Wanted: true, Mode: msg.WantSafe})
 	if len(w.again(theJob, 1, 1)) != 1 {
 		t.Error("the next owner is not asked for the result")

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // An actor is a task that does not end when its constructor returns. That task is the actor's
@@ -21,14 +21,14 @@ import (
 // a record, so that late calls are told the cause of death.
 type Actor struct {
 	// ID is the ID of the actor's creation task.
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Number is the number of that task's class, except while the task is on trial: see upgrade.go.
 	Number uint32
 
 	// Creator is the actor that created this one, or zero if this one does not depend on another.
 	// This actor is killed when its creator dies, or restarts without checkpoints.
-	Creator raygo.TaskID
+	Creator model.TaskID
 
 	// Created is when the actor was submitted, in Unix nanoseconds.
 	Created int64
@@ -45,7 +45,7 @@ type Actor struct {
 
 	// Crash is the cause of the latest restart, which may still be under way. It is nil before the
 	// first one, and is not cleared afterwards.
-	Crash *raygo.Failure
+	Crash *model.Failure
 
 	// Dying is true from the order to kill the incarnation for a restart until its executor reports
 	// the end. The incarnation gets no calls meanwhile.
@@ -53,7 +53,7 @@ type Actor struct {
 
 	// Death is nil while the actor lives or may restart. Once set, all calls of the actor fail with
 	// it. It is final, unless the actor is revived for a lost result: see revival.go.
-	Death *raygo.Failure
+	Death *model.Failure
 
 	// Checkpoint is the state from which the next incarnation starts. If it is nil, that one runs
 	// the constructor.
@@ -94,7 +94,7 @@ const maxRepr = 256
 func (a *Actor) Class() *Class { return a.job.class(a.Number) }
 
 // Options returns the options that are particular to actors, such as the name.
-func (a *Actor) Options() *raygo.ActorOptions { return a.Class().Options.Actor }
+func (a *Actor) Options() *model.ActorOptions { return a.Class().Options.Actor }
 
 // Creation returns the actor's creation task. It is nil only for a dead actor.
 func (a *Actor) Creation() *Task { return a.creation }
@@ -124,14 +124,14 @@ func (a *Actor) String() string {
 
 func (a *Actor) name() actorName { return actorName{a.Options().Namespace, a.Options().Name} }
 
-func (a *Actor) handle() *Object { return a.job.Object(a.ID.Object(raygo.HandleIndex)) }
+func (a *Actor) handle() *Object { return a.job.Object(a.ID.Object(model.HandleIndex)) }
 
 // Actor finds an actor's record; nil if there is none.
-func (s *State) Actor(id raygo.TaskID) *Actor { return s.actors[id] }
+func (s *State) Actor(id model.TaskID) *Actor { return s.actors[id] }
 
 // actorBehind is the actor whose handle an object is; nil for other objects.
-func (s *State) actorBehind(id raygo.ObjectID) *Actor {
-	if id.Index() != raygo.HandleIndex {
+func (s *State) actorBehind(id model.ObjectID) *Actor {
+	if id.Index() != model.HandleIndex {
 		return nil
 	}
 	return s.actors[id.Task()]

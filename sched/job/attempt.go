@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -26,7 +26,7 @@ const (
 const termShift = 20
 
 // placing returns the task with that ID if it is ready and has no executor, and otherwise nil.
-func (s *State) placing(id raygo.TaskID) *Task {
+func (s *State) placing(id model.TaskID) *Task {
 	if t := s.Task(id); t != nil && t.Phase() == Placing {
 		return t
 	}
@@ -93,12 +93,12 @@ func (t *Task) Assignment(a *msg.Assigned) {
 		}
 	}
 	if t.options().Actor != nil && t.actor.Checkpoint != nil {
-		id := t.ID.Object(raygo.CheckpointIndex)
+		id := t.ID.Object(model.CheckpointIndex)
 		a.Values = append(a.Values, msg.Resolved{ID: id, Value: t.actor.Checkpoint.Value})
 	}
 	if t.IsOnTrial() && t.actor.Upgrade != nil {
 		a.Args = t.actor.Upgrade.Args
-		mark := msg.Resolved{ID: t.ID.Object(raygo.LastCheckpointIndex), Value: msg.Value{Kind: msg.Inline}}
+		mark := msg.Resolved{ID: t.ID.Object(model.LastCheckpointIndex), Value: msg.Value{Kind: msg.Inline}}
 		a.Values = append(a.Values, mark) // It tells the worker that it may still refuse the state.
 	}
 	t.recovery().startAt(t, a)
@@ -106,7 +106,7 @@ func (t *Task) Assignment(a *msg.Assigned) {
 
 // Awarded returns the task if an executor has it under that award, even if it is settled, and otherwise
 // nil. Every report of an executor passes this check, so stale ones change nothing (law 2).
-func (s *State) Awarded(id raygo.TaskID, award uint32) *Task {
+func (s *State) Awarded(id model.TaskID, award uint32) *Task {
 	if t := s.Task(id); t != nil && t.At != "" && t.Award == award {
 		return t
 	}
@@ -143,11 +143,11 @@ func (t *Task) ended(e *End) {
 // reported settles the task or has it tried again, by the status that its executor has reported.
 func (t *Task) reported(e *End) {
 	switch e.Status {
-	case raygo.StatusOK:
+	case model.StatusOK:
 		t.succeed(e.Peer, e.Outcomes)
-	case raygo.StatusNotStarted, raygo.StatusCancelled:
+	case model.StatusNotStarted, model.StatusCancelled:
 		t.job.emit(Retry{Task: t})
-	case raygo.StatusDied:
+	case model.StatusDied:
 		t.died(e)
 	default:
 		t.raised(e)
@@ -197,7 +197,7 @@ func (e *Reuse) apply(s *State) {
 	if t == nil {
 		return
 	}
-	var nested []raygo.ObjectID
+	var nested []model.ObjectID
 	if e.Value.Kind != msg.Inline {
 		o := s.Object(e.Value.Store)
 		if e.Value.Kind != msg.Stored || o == nil || o.Value.Kind != msg.Stored {
@@ -219,20 +219,20 @@ func within(used uint32, limit int) bool { return limit < 0 || int(used) < limit
 // allows that and retries are left, and otherwise fails with the reported error.
 func (t *Task) raised(r *End) {
 	if len(r.Outcomes) == 0 {
-		t.fail(raygo.Fail(raygo.CodeWorkerCrashed, "its worker reported a failure without saying which"))
+		t.fail(model.Fail(model.CodeWorkerCrashed, "its worker reported a failure without saying which"))
 		return
 	}
 	v := msg.Sound(t.ID.Object(0), r.Outcomes[0].Value)
 	if v.Kind != msg.Failed {
 		t.job.discard(r.Peer, t.ID, r.Outcomes...)
-		v = failure(raygo.CodeRefused, "its worker reported a failure and a value")
+		v = failure(model.CodeRefused, "its worker reported a failure and a value")
 	}
 	// The program has ended the attempt itself, and may count on the calls that it has made. See Rules.
 	fate := keepChildren
-	if t.job.LaterRules == 0 || v.Code == raygo.CodeCancelled || v.Code == raygo.CodeTaskTimeout {
+	if t.job.LaterRules == 0 || v.Code == model.CodeCancelled || v.Code == model.CodeTaskTimeout {
 		fate = cancelChildren
 	}
-	if o := t.options(); r.Status == raygo.StatusRetry && within(t.Errors, o.MaxRetries) {
+	if o := t.options(); r.Status == model.StatusRetry && within(t.Errors, o.MaxRetries) {
 		t.endInRetry(v, fate, &t.Errors, o.RetryBase, o.RetryMax)
 		return
 	}
@@ -244,20 +244,20 @@ func (t *Task) raised(r *End) {
 func (t *Task) died(e *End) {
 	f, o := e.Failure, t.options()
 	if f == nil {
-		f = raygo.Fail(raygo.CodeWorkerCrashed, "peer %s reported its end without saying why", e.Peer)
+		f = model.Fail(model.CodeWorkerCrashed, "peer %s reported its end without saying why", e.Peer)
 	}
-	crashed := f.Code == raygo.CodeWorkerCrashed || f.Code == raygo.CodePeerDied || f.Code == raygo.CodeObjectLost
+	crashed := f.Code == model.CodeWorkerCrashed || f.Code == model.CodePeerDied || f.Code == model.CodeObjectLost
 	switch {
 	case len(e.Missing) > 0:
 		t.fetchFailed(e.Peer, e.Missing, e.Denied, f)
-	case f.Code == raygo.CodeStoreFull && e.Elsewhere && t.Fetches < MaxFetches:
+	case f.Code == model.CodeStoreFull && e.Elsewhere && t.Fetches < MaxFetches:
 		t.Fetches++
 		t.job.emit(Retry{t, FetchBackoff, FetchBackoffMax, t.Fetches})
-	case f.Code == raygo.CodeOutOfMemory && (o.MaxRetries < 0 || o.MaxRetries > 0 && t.Kills < MaxKills):
+	case f.Code == model.CodeOutOfMemory && (o.MaxRetries < 0 || o.MaxRetries > 0 && t.Kills < MaxKills):
 		t.retry(msg.Fail(f), &t.Kills, killBackoff, killBackoffMax)
 	case crashed && f.Code.Retriable() && within(t.Crashes, o.MaxRetries):
 		t.retry(msg.Fail(f), &t.Crashes, o.RetryBase, o.RetryMax)
-	case f.Code == raygo.CodeTaskTimeout && o.RetryExceptions && within(t.Errors, o.MaxRetries):
+	case f.Code == model.CodeTaskTimeout && o.RetryExceptions && within(t.Errors, o.MaxRetries):
 		t.retry(msg.Fail(f), &t.Errors, o.RetryBase, o.RetryMax)
 	case f.Code.Retriable():
 		last := *f
@@ -280,7 +280,7 @@ func (t *Task) endInRetry(v msg.Value, fate childrenFate, used *uint32, base, mo
 	}
 	t.attemptOver(v)
 	if t.child != nil && fate == cancelChildren {
-		why := raygo.Fail(raygo.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
+		why := model.Fail(model.CodeCancelled, "attempt %d of its parent %s failed", t.Attempt, t.Class().Function)
 		t.abandonChildren(why)
 	}
 	t.recovery().dropAttempt(t)

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -11,32 +11,32 @@ import (
 // another job.
 var (
 	firstGroup    = taskID(1 << 20)
-	anothersGroup = raygo.NewTaskID(raygo.JobID{9, 9}, driver, 1)
+	anothersGroup = model.NewTaskID(model.JobID{9, 9}, driver, 1)
 )
 
 // actorClasses follow those of opening. The first one creates a group.
-var actorClasses = func() []raygo.Options {
-	two := []raygo.Bundle{{CPU: raygo.Unit}, {CPU: raygo.Unit}}
-	detached := &raygo.GroupOptions{Bundles: two, KeepAlive: true}
-	all := []raygo.Options{
-		{Request: &raygo.Request{Op: raygo.OpCreateGroup, Group: &raygo.GroupOptions{Bundles: two}}},
-		{Request: &raygo.Request{Op: raygo.OpCreateGroup, Name: "n", Namespace: "s", Group: detached}},
-		{Actor: &raygo.ActorOptions{}},
-		{Actor: &raygo.ActorOptions{Name: "n"}, MaxRetries: 2},
-		{Actor: &raygo.ActorOptions{Name: "n", Namespace: "s", KeepAlive: true}, MaxRetries: -1},
-		{Actor: &raygo.ActorOptions{Name: "n", Namespace: "s", GetIfExists: true}, MaxRetries: 1},
-		{Actor: &raygo.ActorOptions{}, MaxRetries: 1, Group: &raygo.Membership{ID: firstGroup}},
-		{Group: &raygo.Membership{ID: firstGroup, Bundle: 1}},
-		{Group: &raygo.Membership{ID: anothersGroup}},
+var actorClasses = func() []model.Options {
+	two := []model.Bundle{{CPU: model.Unit}, {CPU: model.Unit}}
+	detached := &model.GroupOptions{Bundles: two, KeepAlive: true}
+	all := []model.Options{
+		{Request: &model.Request{Op: model.OpCreateGroup, Group: &model.GroupOptions{Bundles: two}}},
+		{Request: &model.Request{Op: model.OpCreateGroup, Name: "n", Namespace: "s", Group: detached}},
+		{Actor: &model.ActorOptions{}},
+		{Actor: &model.ActorOptions{Name: "n"}, MaxRetries: 2},
+		{Actor: &model.ActorOptions{Name: "n", Namespace: "s", KeepAlive: true}, MaxRetries: -1},
+		{Actor: &model.ActorOptions{Name: "n", Namespace: "s", GetIfExists: true}, MaxRetries: 1},
+		{Actor: &model.ActorOptions{}, MaxRetries: 1, Group: &model.Membership{ID: firstGroup}},
+		{Group: &model.Membership{ID: firstGroup, Bundle: 1}},
+		{Group: &model.Membership{ID: anothersGroup}},
 	}
 	for _, retries := range []int{0, 0, 1, 2, -1} {
-		all = append(all, raygo.Options{Method: &raygo.MethodOptions{}, MaxRetries: retries})
+		all = append(all, model.Options{Method: &model.MethodOptions{}, MaxRetries: retries})
 	}
-	for _, op := range []raygo.Op{
-		raygo.OpFindActor, raygo.OpKillActor, raygo.OpRestartActor, raygo.OpNamedActors,
-		raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup, raygo.OpPromise,
+	for _, op := range []model.Op{
+		model.OpFindActor, model.OpKillActor, model.OpRestartActor, model.OpNamedActors,
+		model.OpAwaitGroup, model.OpRemoveGroup, model.OpFindGroup, model.OpPromise,
 	} {
-		all = append(all, raygo.Options{Request: &raygo.Request{Op: op, Name: "n", Namespace: "s"}})
+		all = append(all, model.Options{Request: &model.Request{Op: op, Name: "n", Namespace: "s"}})
 	}
 	return all
 }()
@@ -60,7 +60,7 @@ func (a *author) nextWithActors() Entry {
 	case n < 110:
 		return a.callOfActorClass(proc)
 	case n < 125:
-		return &Release{Proc: proc, Objects: []raygo.ObjectID{a.handle(), a.object()}}
+		return &Release{Proc: proc, Objects: []model.ObjectID{a.handle(), a.object()}}
 	case n < 160:
 		return a.aboutGroup(peer)
 	case n < 340 && len(tasks) > 0:
@@ -73,29 +73,29 @@ func (a *author) nextWithActors() Entry {
 	return e
 }
 
-func (a *author) handle() raygo.ObjectID {
-	ids := []raygo.TaskID{a.task()}
+func (a *author) handle() model.ObjectID {
+	ids := []model.TaskID{a.task()}
 	for _, actor := range a.s.Actors() {
 		if actor.Death == nil || a.IntN(4) == 0 {
 			ids = append(ids, actor.ID)
 		}
 	}
-	return oneOf(a, ids...).Object(raygo.HandleIndex)
+	return oneOf(a, ids...).Object(model.HandleIndex)
 }
 
-func (a *author) group() raygo.TaskID {
-	ids := []raygo.TaskID{{}, anothersGroup}
+func (a *author) group() model.TaskID {
+	ids := []model.TaskID{{}, anothersGroup}
 	for _, g := range a.s.Groups() {
 		ids = append(ids, g.ID)
 	}
 	return oneOf(a, ids...)
 }
 
-func (a *author) callOfActorClass(proc raygo.ProcID) Entry {
+func (a *author) callOfActorClass(proc model.ProcID) Entry {
 	e := submit(a.seq+1, msg.ClassID(fixed+1+a.IntN(len(actorClasses))), oneOf(a, nil, nil, a.objects())...)
 	group := a.group()
-	e.Proc, e.Parent, e.Args = proc, oneOf(a, raygo.TaskID{}, a.task(), a.handle().Task()), group[:]
-	e.Nested = append([]raygo.ObjectID{a.handle()}, a.objects()...)
+	e.Proc, e.Parent, e.Args = proc, oneOf(a, model.TaskID{}, a.task(), a.handle().Task()), group[:]
+	e.Nested = append([]model.ObjectID{a.handle()}, a.objects()...)
 	a.seq++
 	return e
 }
@@ -105,14 +105,14 @@ func (a *author) aboutGroup(peer string) Entry {
 	place := &PlaceBundles{Holding: holding, At: []string{oneOf(a, peer, peer, ""), oneOf(a, "b", "c", "")}, When: 5}
 	lose := &LoseBundles{Holding: holding, Peer: peer}
 	return oneOf[Entry](a, place, place, place, place, lose, lose, &RemoveGroup{ID: a.group(), Why: "why"},
-		&SeeGroup{ID: anothersGroup, Bundles: make([]raygo.Bundle, 2), At: place.At})
+		&SeeGroup{ID: anothersGroup, Bundles: make([]model.Bundle, 2), At: place.At})
 }
 
 func (a *author) advanceWithActors(t *Task, peer string) Entry {
 	o := t.options()
 	switch {
 	case o.Method != nil && t.At == "" && !t.actor.Alive():
-		return &Want{Proc: driver, Objects: []raygo.ObjectID{t.ID.Object(0)}}
+		return &Want{Proc: driver, Objects: []model.ObjectID{t.ID.Object(0)}}
 	case o.Method != nil && t.At == "":
 		return a.advance(t, t.actor.Peer)
 	case t.At == "" || t.Number <= fixed:
@@ -125,9 +125,9 @@ func (a *author) advanceWithActors(t *Task, peer string) Entry {
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch n := a.IntN(6); {
 	case n == 0:
-		e.Status, e.Outcomes = raygo.StatusFailed, []msg.Outcome{{Value: failure(raygo.CodeApp, "no")}}
+		e.Status, e.Outcomes = model.StatusFailed, []msg.Outcome{{Value: failure(model.CodeApp, "no")}}
 	case n == 1 || o.Actor != nil:
-		e.Status, e.Failure = raygo.StatusDied, raygo.Fail(raygo.CodeWorkerCrashed, "it crashed")
+		e.Status, e.Failure = model.StatusDied, model.Fail(model.CodeWorkerCrashed, "it crashed")
 	default:
 		e.Outcomes = []msg.Outcome{a.outcome(t.ID, 0)}
 	}

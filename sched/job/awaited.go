@@ -1,6 +1,6 @@
 package job
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // Awaited collects all that some tasks may be waiting for, directly or through other tasks. It goes by
 // what they have submitted and by the refs that they have, since a task can poll as well as block.
@@ -10,16 +10,16 @@ type Awaited struct {
 
 	job     *State
 	tasks   map[*Task]bool
-	objects map[raygo.ObjectID]bool
+	objects map[model.ObjectID]bool
 	actors  map[*Actor]bool
-	groups  map[raygo.TaskID]bool
+	groups  map[model.TaskID]bool
 }
 
 // NewAwaited returns an empty set. It is valid until the next entry.
 func (s *State) NewAwaited() *Awaited {
 	return &Awaited{
-		job: s, tasks: map[*Task]bool{}, objects: map[raygo.ObjectID]bool{}, actors: map[*Actor]bool{},
-		groups: map[raygo.TaskID]bool{},
+		job: s, tasks: map[*Task]bool{}, objects: map[model.ObjectID]bool{}, actors: map[*Actor]bool{},
+		groups: map[model.TaskID]bool{},
 	}
 }
 
@@ -58,7 +58,7 @@ func (w *Awaited) addTasks(tasks ...*Task) {
 	}
 }
 
-func (w *Awaited) addRefs(ids ...raygo.ObjectID) {
+func (w *Awaited) addRefs(ids ...model.ObjectID) {
 	for _, id := range ids {
 		w.objects[id] = true
 		w.addTasks(w.job.Task(id.Task()))

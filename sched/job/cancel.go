@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Cancellation is how a task was cancelled.
 type Cancellation struct {
 	// Why is the reason that the program gave, or nil if it gave none. The task fails with it.
-	Why *raygo.Failure
+	Why *model.Failure
 
 	// Alone says that the cancel was not recursive, so the task's children go on.
 	Alone bool
@@ -57,12 +57,12 @@ func (e *Cancel) apply(s *State) {
 	}
 	switch i := slices.IndexFunc(s.lingering, func(t *Task) bool { return t.ID == e.Task }); {
 	case i < 0:
-		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelAlreadyDone})
+		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: model.CancelAlreadyDone})
 	case e.Force: // it has ignored an earlier cancel
 		s.lingering[i].cancellation().ask(e)
 		s.lingering[i].stop(true)
 	default:
-		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelUnreachable})
+		s.emit(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: model.CancelUnreachable})
 	}
 }
 
@@ -75,7 +75,7 @@ func (t *Task) cancelFor(e *Cancel) {
 	c := t.cancellation()
 	c.Alone, c.Closed = !e.Recursive, false
 	c.ask(e)
-	t.cancel(raygo.Fail(raygo.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
+	t.cancel(model.Fail(model.CodeCancelled, "it was cancelled"), e.Force, e.Recursive)
 }
 
 // calls returns the unfinished tasks whose sequence numbers are in the spans of e.Calls. It walks the
@@ -96,7 +96,7 @@ func (e *Cancel) calls(s *State) (found []*Task) {
 	}
 	for _, span := range e.Calls {
 		for seq := span.From; seq < span.To; seq++ {
-			if t := s.Task(raygo.NewTaskID(s.ID, e.Proc, seq)); t != nil {
+			if t := s.Task(model.NewTaskID(s.ID, e.Proc, seq)); t != nil {
 				found = append(found, t)
 			}
 		}
@@ -106,7 +106,7 @@ func (e *Cancel) calls(s *State) (found []*Task) {
 
 // cancel fails the task with why at once if no executor has it. Otherwise it tells the executor to stop
 // the task, which is settled when that reports.
-func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
+func (t *Task) cancel(why *model.Failure, force, recursive bool) {
 	if t.Settled {
 		return
 	}
@@ -115,7 +115,7 @@ func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 	}
 	if t.At == "" {
 		t.fail(why)
-		t.answerCancels(raygo.CancelNeverStarted)
+		t.answerCancels(model.CancelNeverStarted)
 		return
 	}
 	if c := t.cancellation(); len(why.Causes) > 0 {
@@ -124,14 +124,14 @@ func (t *Task) cancel(why *raygo.Failure, force, recursive bool) {
 	t.job.emit(&Stop{Peer: t.At, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: force}, Grace: true})
 }
 
-func (t *Task) cancelChildren(why *raygo.Failure, force bool) {
+func (t *Task) cancelChildren(why *model.Failure, force bool) {
 	for _, k := range t.children() {
 		k.cancel(why, force, true)
 	}
 }
 
 // abandonChildren cancels the children whose results nobody can get after a failed attempt.
-func (t *Task) abandonChildren(why *raygo.Failure) {
+func (t *Task) abandonChildren(why *model.Failure) {
 	if !t.role().sharesFailure() {
 		return
 	}
@@ -154,30 +154,30 @@ func (t *Task) stop(force bool) {
 // task if need be, and answers those who asked to cancel it.
 func (t *Task) stopped(r *msg.TaskResult) {
 	switch {
-	case r.Status == raygo.StatusNotStarted, r.Status == raygo.StatusCancelled && r.Cancel == raygo.CancelNeverStarted:
-		t.cancelled("cancelled before it ran", raygo.CancelNeverStarted)
-	case r.Failure != nil && r.Failure.Code == raygo.CodeCancelled:
-		t.cancelled(r.Failure.Message, raygo.CancelStopped)
+	case r.Status == model.StatusNotStarted, r.Status == model.StatusCancelled && r.Cancel == model.CancelNeverStarted:
+		t.cancelled("cancelled before it ran", model.CancelNeverStarted)
+	case r.Failure != nil && r.Failure.Code == model.CodeCancelled:
+		t.cancelled(r.Failure.Message, model.CancelStopped)
 	case r.Failure != nil:
-		t.cancelled("cancelled; "+r.Failure.Message, raygo.CancelStopped)
+		t.cancelled("cancelled; "+r.Failure.Message, model.CancelStopped)
 	default:
-		t.cancelled("cancelled while it ran", raygo.CancelStopped)
+		t.cancelled("cancelled while it ran", model.CancelStopped)
 	}
 }
 
 func (e *Overdue) apply(s *State) {
 	if t := s.Awarded(e.Task, e.Award); t != nil && t.Cancel != nil {
 		t.cancelled("it was cancelled; it ignores its context and still runs, "+
-			"its result will be discarded (Force ends its process)", raygo.CancelUnreachable)
+			"its result will be discarded (Force ends its process)", model.CancelUnreachable)
 	}
 }
 
 // cancelled settles a cancelled task, and answers the requests to cancel it with outcome. The task fails
 // with the reason that the program gave, or else with the message how.
-func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
+func (t *Task) cancelled(how string, outcome model.CancelOutcome) {
 	if !t.Settled {
-		why := cmp.Or(t.Cancel.Why, raygo.Fail(raygo.CodeCancelled, "%s", how))
-		if t.options().Method != nil && outcome != raygo.CancelNeverStarted {
+		why := cmp.Or(t.Cancel.Why, model.Fail(model.CodeCancelled, "%s", how))
+		if t.options().Method != nil && outcome != model.CancelNeverStarted {
 			t.cancelledInActor(why)
 		} else {
 			t.fail(why)
@@ -187,7 +187,7 @@ func (t *Task) cancelled(how string, outcome raygo.CancelOutcome) {
 }
 
 // cancelledInActor settles a call that had begun. Its failure names the actor, whose state it may have changed.
-func (t *Task) cancelledInActor(why *raygo.Failure) {
+func (t *Task) cancelledInActor(why *model.Failure) {
 	if !t.Cancel.Alone && !t.Cancel.Closed {
 		t.cancelChildren(why, false) // it may have submitted some before it heard of the cancel
 	}
@@ -199,12 +199,12 @@ func (t *Task) cancelledInActor(why *raygo.Failure) {
 }
 
 // answerCancels tells everybody who has asked to cancel the task what became of it.
-func (t *Task) answerCancels(outcome raygo.CancelOutcome) {
+func (t *Task) answerCancels(outcome model.CancelOutcome) {
 	if t.Cancel == nil {
 		return
 	}
-	if outcome == raygo.CancelNeverStarted && t.Attempt > 0 {
-		outcome = raygo.CancelStopped // an earlier attempt did start
+	if outcome == model.CancelNeverStarted && t.Attempt > 0 {
+		outcome = model.CancelStopped // an earlier attempt did start
 	}
 	for _, a := range t.Cancel.Asked {
 		a.Outcome = outcome

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -94,7 +94,7 @@ func (s *State) checkRefs() error {
 }
 
 // weight adds up hashes of IDs. The mixing is SplitMix64's.
-func weight(ids ...raygo.ObjectID) (sum uint64) {
+func weight(ids ...model.ObjectID) (sum uint64) {
 	for _, id := range ids {
 		z := binary.LittleEndian.Uint64(id[8:])*0x9e3779b97f4a7c15 ^ binary.LittleEndian.Uint64(id[16:])
 		z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -28,7 +28,7 @@ type Checkpoint struct {
 
 	// Refs are the objects to which the state refers. Each has one of its TaskPins from this
 	// checkpoint, until the checkpoint is dropped.
-	Refs []raygo.ObjectID
+	Refs []model.ObjectID
 
 	// Saved is when the owner got the checkpoint, in Unix nanoseconds.
 	Saved int64
@@ -42,7 +42,7 @@ type Report struct {
 
 	// Pins are the refs inside the call's results. They are pinned while the report waits in
 	// Actor.Unsafe.
-	Pins []raygo.ObjectID
+	Pins []model.ObjectID
 
 	// Last says that the incarnation takes no more calls. Its later reports do not count.
 	Last bool
@@ -54,7 +54,7 @@ type Report struct {
 
 // Secure is the entry that applies an actor's oldest waiting reports (see Actor.NextToSecure). The owner
 // appends it once the objects that they depend on would outlive the actor's peer.
-type Secure struct{ Actor raygo.TaskID }
+type Secure struct{ Actor model.TaskID }
 
 // Checkpointed is the result that says that an actor's checkpoint has changed, or that new reports are
 // at the front of Actor.Unsafe. It comes before the answers that depend on it.
@@ -99,7 +99,7 @@ func (s *State) dropCheckpoint(c *Checkpoint) {
 
 // savingActor returns the actor with checkpoints whose living incarnation has reported the end of a call, or nil.
 func (t *Task) savingActor(e *End) *Actor {
-	if t.options().Method == nil || e.Status == raygo.StatusNotStarted || e.Status == raygo.StatusDied {
+	if t.options().Method == nil || e.Status == model.StatusNotStarted || e.Status == model.StatusDied {
 		return nil
 	}
 	a := t.job.actors[actorOf(t.Pins)]
@@ -122,7 +122,7 @@ func (a *Actor) callEnded(t *Task, e *End) {
 	}
 	if r.Broken {
 		s.discard(e.Peer, t.ID, r.Call.Outcomes...)
-		r.Call.Status, r.Call.Outcomes = raygo.StatusFailed, []msg.Outcome{{Value: state.Value}}
+		r.Call.Status, r.Call.Outcomes = model.StatusFailed, []msg.Outcome{{Value: state.Value}}
 	}
 	if a.takeNow(&r) {
 		return
@@ -144,7 +144,7 @@ func (a *Actor) saved(e *Yield) {
 		a.Checkpoint = nil
 		return
 	}
-	r := Report{Checkpoint: a.job.newCheckpoint(&e.Outcome, e.Time), Last: e.Outcome.Index == raygo.LastCheckpointIndex}
+	r := Report{Checkpoint: a.job.newCheckpoint(&e.Outcome, e.Time), Last: e.Outcome.Index == model.LastCheckpointIndex}
 	if !a.takeNow(&r) {
 		a.takeLater(&r)
 	}
@@ -201,7 +201,7 @@ func (a *Actor) NextToSecure() []Report {
 }
 
 // Refs lists the refs inside a report's checkpoint and results.
-func (r *Report) Refs() []raygo.ObjectID {
+func (r *Report) Refs() []model.ObjectID {
 	if r.Checkpoint == nil {
 		return r.Pins
 	}
@@ -285,7 +285,7 @@ func (a *Actor) drop(r *Report) {
 	}
 	s.discard(a.Peer, r.Call.Task, r.Call.Outcomes...)
 	if t := s.Awarded(r.Call.Task, r.Call.Award); t != nil && t.Settled { // No other report of it will come.
-		t.ended(&End{Peer: a.Peer, TaskResult: msg.TaskResult{Status: raygo.StatusCancelled}})
+		t.ended(&End{Peer: a.Peer, TaskResult: msg.TaskResult{Status: model.StatusCancelled}})
 	}
 }
 
@@ -307,10 +307,10 @@ func (a *Actor) dropUnsafe() {
 // resend has an interrupted call run again in the next incarnation. The call fails instead if too
 // many incarnations have ended while they ran it. One that had ended already, and only waited for a
 // checkpoint, is not counted.
-func (t *Task) resend(why *raygo.Failure, hadEnded bool) {
+func (t *Task) resend(why *model.Failure, hadEnded bool) {
 	a := t.actor
 	used, limit := &t.Crashes, max(MaxCallCrashes, t.options().MaxRetries)
-	if a.Crash.Code == raygo.CodePeerDied {
+	if a.Crash.Code == model.CodePeerDied {
 		used, limit = &t.Kills, maxCallLosses
 	}
 	switch {
@@ -330,7 +330,7 @@ func (a *Actor) notRestored(why msg.Value) {
 	for _, t := range a.Calls() {
 		t.failWith(why)
 	}
-	a.crashed(raygo.Fail(raygo.CodeWorkerCrashed, "its checkpoint could not be restored"))
+	a.crashed(model.Fail(model.CodeWorkerCrashed, "its checkpoint could not be restored"))
 }
 
 // crashedInRestore charges the waiting calls with a crash of an incarnation that was loading the checkpoint. They

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,25 +13,25 @@ import (
 type savedCounter struct {
 	t     *testing.T
 	s     *State
-	actor raygo.TaskID
+	actor model.TaskID
 	seq   uint32
 	count byte           // in the worker's memory
-	calls []raygo.TaskID // in their order
+	calls []model.TaskID // in their order
 }
 
 func newSavedCounter(t *testing.T) *savedCounter {
-	c := &savedCounter{t: t, s: New(raygo.JobID{1})}
+	c := &savedCounter{t: t, s: New(model.JobID{1})}
 	c.actor = c.newID()
 	c.do(&Start{Driver: 1}, &Elect{Peer: "owner"}, &Join{Proc: 1, Peer: "owner"},
-		&Define{Options: raygo.Options{MaxRetries: -1, Actor: &raygo.ActorOptions{Checkpoint: true}}},
-		&Define{Options: raygo.Options{NumReturns: 1, Method: &raygo.MethodOptions{}}},
+		&Define{Options: model.Options{MaxRetries: -1, Actor: &model.ActorOptions{Checkpoint: true}}},
+		&Define{Options: model.Options{NumReturns: 1, Method: &model.MethodOptions{}}},
 		&Submit{Submit: msg.Submit{Task: c.actor, Class: 1, Proc: 1}})
 	return c
 }
 
-func (c *savedCounter) newID() raygo.TaskID {
+func (c *savedCounter) newID() model.TaskID {
 	c.seq++
-	return raygo.NewTaskID(c.s.ID, 1, c.seq)
+	return model.NewTaskID(c.s.ID, 1, c.seq)
 }
 
 func (c *savedCounter) do(entries ...Entry) {
@@ -44,9 +44,9 @@ func (c *savedCounter) do(entries ...Entry) {
 }
 
 func (c *savedCounter) call() {
-	id, handle := c.newID(), c.actor.Object(raygo.HandleIndex)
+	id, handle := c.newID(), c.actor.Object(model.HandleIndex)
 	c.calls = append(c.calls, id)
-	c.do(&Submit{Submit: msg.Submit{Task: id, Class: 2, Proc: 1, Nested: []raygo.ObjectID{handle}}})
+	c.do(&Submit{Submit: msg.Submit{Task: id, Class: 2, Proc: 1, Nested: []model.ObjectID{handle}}})
 }
 
 // work starts the actor if need be, and runs its next call.
@@ -68,9 +68,9 @@ func (c *savedCounter) work(withRef bool) {
 	}
 	c.count++
 	call, value := waiting[0], msg.Value{Kind: msg.Inline, Bytes: []byte{c.count}}
-	state := msg.Outcome{Index: raygo.CheckpointIndex, Value: value}
+	state := msg.Outcome{Index: model.CheckpointIndex, Value: value}
 	if withRef {
-		state.Nested = []raygo.ObjectID{c.newID().Object(0)}
+		state.Nested = []model.ObjectID{c.newID().Object(0)}
 		c.do(&Put{Object: state.Nested[0], Proc: 1, Value: value})
 	}
 	c.do(&Give{Task: call.ID, Peer: "worker"})

@@ -1,7 +1,7 @@
 package job
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,7 +21,7 @@ func (constructor) submit(s *State, e *Submit, from *Proc) {
 		s.answerWith(e, from, other)
 		return
 	case other != nil:
-		s.answer(e, from, failure(raygo.CodeNameTaken, "the name %q is taken by %s", opts.Name, other))
+		s.answer(e, from, failure(model.CodeNameTaken, "the name %q is taken by %s", opts.Name, other))
 		return
 	}
 	record := Actor{ID: e.Task, Number: uint32(e.Class), Created: e.Created}
@@ -29,7 +29,7 @@ func (constructor) submit(s *State, e *Submit, from *Proc) {
 		record.Creator = parent.actor.ID
 	}
 	a := s.addActor(record)
-	handle := s.newObject(a.ID.Object(raygo.HandleIndex), 0)
+	handle := s.newObject(a.ID.Object(model.HandleIndex), 0)
 	handle.set(msg.Value{Kind: msg.Inline})
 	handle.Anchored = opts.KeepAlive
 	from.hold(handle, 1)
@@ -54,9 +54,9 @@ func (constructor) cancel(t *Task, e *Cancel) {
 		return
 	}
 	t.cancellation().ask(e)
-	t.actor.kill(raygo.ReasonKilled, "it was killed by "+t.job.whoAsks(e.Proc, raygo.TaskID{}))
+	t.actor.kill(model.ReasonKilled, "it was killed by "+t.job.whoAsks(e.Proc, model.TaskID{}))
 	if t.At == "" {
-		t.answerCancels(raygo.CancelNeverStarted)
+		t.answerCancels(model.CancelNeverStarted)
 	}
 }
 
@@ -64,7 +64,7 @@ func (constructor) cancel(t *Task, e *Cancel) {
 // and dies if it ended itself or its constructor failed.
 func (constructor) ended(t *Task, e *End) {
 	a, f := t.actor, e.Failure
-	if t.Serves && e.Status == raygo.StatusFailed { // It has ended itself, and what it did before that counts.
+	if t.Serves && e.Status == model.StatusFailed { // It has ended itself, and what it did before that counts.
 		a.takeUnsafe()
 	}
 	defer a.chooseCode()
@@ -75,14 +75,14 @@ func (constructor) ended(t *Task, e *End) {
 		a.crashed(a.Crash)
 	case a.Death != nil:
 		t.finishCreation(msg.Fail(a.Death))
-	case e.Status == raygo.StatusDied && f != nil && f.Code.Retriable() && len(e.Missing) == 0:
+	case e.Status == model.StatusDied && f != nil && f.Code.Retriable() && len(e.Missing) == 0:
 		a.crashed(f)
-	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && a.Checkpoint != nil && !t.Serves:
+	case e.Status == model.StatusFailed && len(e.Outcomes) > 0 && a.Checkpoint != nil && !t.Serves:
 		a.notRestored(msg.Sound(t.ID.Object(0), e.Outcomes[0].Value))
-	case e.Status == raygo.StatusFailed && len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
+	case e.Status == model.StatusFailed && len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
 		t.finishCreation(e.Outcomes[0].Value)
 	case t.Serves:
-		a.crashed(raygo.Fail(raygo.CodePeerDied, "peer %s does not have it any more", e.Peer))
+		a.crashed(model.Fail(model.CodePeerDied, "peer %s does not have it any more", e.Peer))
 	default:
 		t.reported(e)
 	}
@@ -95,14 +95,14 @@ func (constructor) settled(t *Task, why msg.Value) {
 	case why.Failure != nil && why.Failure.Actor == "" && why.Failure.TaskID == t.ID.String():
 		a.die(reasonOfDeath(why.Failure), why.Failure.Message, nil)
 	case t.Serves:
-		a.die(raygo.ReasonExited, "it ended itself", encoded(why))
+		a.die(model.ReasonExited, "it ended itself", encoded(why))
 	case why.Failure != nil:
-		a.die(raygo.ReasonConstructor, "an argument of its constructor failed: "+why.Failure.Error(), nil)
-	case why.Code == raygo.CodeActorDied:
-		a.die(raygo.ReasonExited, "it ended itself in its constructor, or an argument came from a dead actor",
+		a.die(model.ReasonConstructor, "an argument of its constructor failed: "+why.Failure.Error(), nil)
+	case why.Code == model.CodeActorDied:
+		a.die(model.ReasonExited, "it ended itself in its constructor, or an argument came from a dead actor",
 			encoded(why))
 	default:
-		a.die(raygo.ReasonConstructor, "its constructor, or an argument of it, failed", encoded(why))
+		a.die(model.ReasonConstructor, "its constructor, or an argument of it, failed", encoded(why))
 	}
 	a.creation = nil
 	a.mayGo()
@@ -151,7 +151,7 @@ func (a *Actor) constructed(repr []byte) {
 type creationResult struct{}
 
 func (creationResult) promise(*Task, *Proc)                {}
-func (creationResult) refer(*Task, raygo.ObjectID) *Object { return nil }
+func (creationResult) refer(*Task, model.ObjectID) *Object { return nil }
 func (creationResult) finish(*Task, string, []msg.Outcome) {}
 func (creationResult) fail(*Task, msg.Value)               {}
 
@@ -162,6 +162,6 @@ func (creationResult) yield(t *Task, from string, item msg.Outcome) {
 	}
 }
 
-func (creationResult) check(*Task, []msg.Outcome) *raygo.Failure {
-	return raygo.Fail(raygo.CodeRefused, "its worker ran the constructor as an ordinary task")
+func (creationResult) check(*Task, []msg.Outcome) *model.Failure {
+	return model.Fail(model.CodeRefused, "its worker ran the constructor as an ordinary task")
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -58,7 +58,7 @@ type Copies struct {
 	Retained uint64
 
 	// reader is the last task that took the value as an argument. It is a hint for the owner, and not logged.
-	reader raygo.TaskID
+	reader model.TaskID
 
 	// digest is that of a generator's item, or 0: see digest.go. A snapshot does not keep it.
 	digest uint64
@@ -174,7 +174,7 @@ func (s *State) Setbacks() uint64 { return s.setbacks }
 
 func (s *State) listCopy(o *Object, peer string) {
 	if s.copiesAt[peer] == nil {
-		s.copiesAt[peer] = map[raygo.ObjectID]*Object{}
+		s.copiesAt[peer] = map[model.ObjectID]*Object{}
 	}
 	s.copiesAt[peer][o.ID] = o
 }
@@ -203,7 +203,7 @@ func (o *Object) freeBytes() {
 
 // discard has the peer from delete the stored values of a report that does not count. A value is kept
 // instead if its object is lost and has the same size.
-func (s *State) discard(from string, task raygo.TaskID, outs ...msg.Outcome) {
+func (s *State) discard(from string, task model.TaskID, outs ...msg.Outcome) {
 	for i := range outs {
 		id, v := task.Object(outs[i].Index), &outs[i].Value
 		switch o := s.Object(id); {
@@ -282,7 +282,7 @@ func (o *Object) deny(from string, peers []string) (news bool) {
 
 // freeToRemake frees the bytes of those objects that can be made again, and reports whether there was one. It
 // is for objects whose holders are out of reach, which then count as lost.
-func (s *State) freeToRemake(ids ...raygo.ObjectID) (some bool) {
+func (s *State) freeToRemake(ids ...model.ObjectID) (some bool) {
 	for _, id := range ids {
 		if o := s.Object(id); o != nil && o.Bytes() != nil && o.Bytes().whyLost() == nil {
 			o.Bytes().freeBytes()
@@ -294,7 +294,7 @@ func (s *State) freeToRemake(ids ...raygo.ObjectID) (some bool) {
 
 // fetchFailed handles arguments that the task's executor could not fetch: see msg.ArgsFailed. A try
 // counts against MaxFetches only if it has told the job nothing new about who holds them.
-func (t *Task) fetchFailed(from string, ids []raygo.ObjectID, denied []string, why *raygo.Failure) {
+func (t *Task) fetchFailed(from string, ids []model.ObjectID, denied []string, why *model.Failure) {
 	news := false
 	for i, id := range ids {
 		peers := denied // more peers than objects: each denies all

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -12,7 +12,7 @@ import (
 // afterwards (stopCreation).
 
 // kill ends the actor and its process at once.
-func (a *Actor) kill(reason raygo.Reason, cause string) {
+func (a *Actor) kill(reason model.Reason, cause string) {
 	a.die(reason, cause, nil)
 	a.failGroupWaits()
 	a.stopCreation(true)
@@ -27,7 +27,7 @@ func (a *Actor) unwanted() {
 	}
 	wasAlive := a.Alive()
 	a.keepConstructor()
-	a.die(raygo.ReasonUnwanted, "no handle to it was left", nil)
+	a.die(model.ReasonUnwanted, "no handle to it was left", nil)
 	if wasAlive || a.Crash != nil {
 		a.stopCreation(false)
 	} else {
@@ -46,12 +46,12 @@ func (a *Actor) stopCreation(force bool) {
 
 // die marks the actor as dead, unless it is already. It frees the actor's name, fails its calls and
 // kills the actors that it created. It does not stop the actor's process.
-func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
+func (a *Actor) die(reason model.Reason, cause string, inner []byte) {
 	if a.Death != nil {
 		return
 	}
 	s := a.job
-	a.Death = raygo.Fail(raygo.CodeActorDied, "%s died: %s", a, cause).For(reason)
+	a.Death = model.Fail(model.CodeActorDied, "%s died: %s", a, cause).For(reason)
 	a.Death.Actor, a.Death.PID, a.Death.Inner = a.ID.String(), a.PID, inner
 	a.endUpgrade(msg.Fail(a.Death))
 	a.dropUnsafe()
@@ -79,26 +79,26 @@ func (a *Actor) die(reason raygo.Reason, cause string, inner []byte) {
 
 func (a *Actor) killCreated() {
 	for _, child := range a.Children() {
-		child.kill(raygo.ReasonCreatorEnded, fmt.Sprintf("the process of %s, which created it, has ended", a))
+		child.kill(model.ReasonCreatorEnded, fmt.Sprintf("the process of %s, which created it, has ended", a))
 	}
 }
 
 // reasonOfDeath gives the reason for an actor's death when a peer, and not the program, has failed
 // its creation task.
-func reasonOfDeath(why *raygo.Failure) raygo.Reason {
+func reasonOfDeath(why *model.Failure) model.Reason {
 	switch why.Code {
-	case raygo.CodePeerDied:
-		return cmp.Or(why.Reason, raygo.ReasonPeerGone)
-	case raygo.CodeUnschedulable, raygo.CodePendingTimeout:
-		return cmp.Or(why.Reason, raygo.ReasonNoPlace)
-	case raygo.CodeSetup:
-		return raygo.ReasonSetup
-	case raygo.CodeGroupRemoved:
-		return raygo.ReasonGroupRemoved
-	case raygo.CodeWorkerCrashed, raygo.CodeOutOfMemory, raygo.CodeActorDied:
-		return raygo.ReasonCrashed
+	case model.CodePeerDied:
+		return cmp.Or(why.Reason, model.ReasonPeerGone)
+	case model.CodeUnschedulable, model.CodePendingTimeout:
+		return cmp.Or(why.Reason, model.ReasonNoPlace)
+	case model.CodeSetup:
+		return model.ReasonSetup
+	case model.CodeGroupRemoved:
+		return model.ReasonGroupRemoved
+	case model.CodeWorkerCrashed, model.CodeOutOfMemory, model.CodeActorDied:
+		return model.ReasonCrashed
 	}
-	return raygo.ReasonConstructor
+	return model.ReasonConstructor
 }
 
 // encoded is a failure as a worker has sent it; nil for one that a peer has made.

@@ -1,7 +1,7 @@
 package job
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,11 +14,11 @@ import (
 // Visiting is what a job knows about a visitor, or about a guest of one. It is zero for other processes.
 type Visiting struct {
 	// Visitor is the ID of the visitor. In the visitor's own record it is its own ID.
-	Visitor raygo.ProcID
+	Visitor model.ProcID
 
 	// The other fields are set only in the visitor's record. Guest is the latest process that has come in
 	// its name, and Award is that of the proxy's incarnation. No other process may act for the visitor.
-	Guest raygo.ProcID
+	Guest model.ProcID
 	Award uint32
 
 	// Lasts says that the actor can outlive the job's program.
@@ -30,7 +30,7 @@ type Visit = msg.ProxyAttach
 
 // ProxyAttach is the entry that makes a process the guest of a visitor.
 type ProxyAttach struct {
-	Proc raygo.ProcID
+	Proc model.ProcID
 	Visit
 }
 
@@ -39,7 +39,7 @@ type GuestLeft struct{ Visitor *Proc }
 
 // visitingProc restores a Visiting from a snapshot.
 type visitingProc struct {
-	Proc raygo.ProcID
+	Proc model.ProcID
 	Visiting
 }
 
@@ -93,24 +93,24 @@ func (s *State) visitorOf(p *Proc) *Proc {
 	return nil
 }
 
-// visitReceipt answers a guest that asks for the object raygo.Receipt. The value is one byte, a
-// raygo.VisitState. ok is false for any other request.
-func (s *State) visitReceipt(p *Proc, id raygo.ObjectID) (answer msg.Value, ok bool) {
-	if id != raygo.Receipt(s.ID, p.ID) {
+// visitReceipt answers a guest that asks for the object model.Receipt. The value is one byte, a
+// model.VisitState. ok is false for any other request.
+func (s *State) visitReceipt(p *Proc, id model.ObjectID) (answer msg.Value, ok bool) {
+	if id != model.Receipt(s.ID, p.ID) {
 		return answer, false
 	}
-	state := raygo.VisitOpen
+	state := model.VisitOpen
 	if v := s.visitorOf(p); v == nil {
-		state = raygo.VisitSuperseded
+		state = model.VisitSuperseded
 	} else if v.Lasts {
-		state = raygo.VisitLasting
+		state = model.VisitLasting
 	}
 	return raw([]byte{byte(state)}), true
 }
 
 // retain has a visitor hold the result of the call that its guest has just submitted. A generator has no such
 // result yet, and is never sent twice.
-func (s *State) retain(guest *Proc, call raygo.TaskID) {
+func (s *State) retain(guest *Proc, call model.TaskID) {
 	v := s.visitorOf(guest)
 	if v == nil || !v.ID.Gave(call) {
 		return
@@ -121,16 +121,16 @@ func (s *State) retain(guest *Proc, call raygo.TaskID) {
 }
 
 // submittedAgain gives a guest the result of a call that the job has already, as if it had just submitted it.
-func (s *State) submittedAgain(guest *Proc, call raygo.TaskID) {
+func (s *State) submittedAgain(guest *Proc, call model.TaskID) {
 	v := s.visitorOf(guest)
 	if v == nil || !v.ID.Gave(call) {
 		return
 	}
-	w, id := Waiter{guest.ID, raygo.WantExists}, call.Object(0)
+	w, id := Waiter{guest.ID, model.WantExists}, call.Object(0)
 	if o := s.refer(id); o != nil {
 		guest.hold(o, 1)
 		o.want(w)
 	} else {
-		s.refuse(w, id, failure(raygo.CodeObjectFreed, "call %s has run, and its result was released", call))
+		s.refuse(w, id, failure(model.CodeObjectFreed, "call %s has run, and its result was released", call))
 	}
 }

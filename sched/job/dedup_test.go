@@ -5,16 +5,16 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-const visitor raygo.ProcID = 777
+const visitor model.ProcID = 777
 
 // visitedCounter plays a proxy of a savedCounter too.
 type visitedCounter struct {
 	*savedCounter
-	guest raygo.ProcID
+	guest model.ProcID
 	award uint32
 	// forgotten counts the calls whose results the proxy has let go.
 	forgotten int
@@ -36,16 +36,16 @@ func (c *visitedCounter) attach() {
 	}
 }
 
-func (c *visitedCounter) submit(id raygo.TaskID) {
+func (c *visitedCounter) submit(id model.TaskID) {
 	if !c.s.MayGive(c.guest, id) {
 		c.t.Fatalf("guest %d may not call for its visitor", c.guest)
 	}
-	handle := c.actor.Object(raygo.HandleIndex)
-	c.do(&Submit{Submit: msg.Submit{Task: id, Class: 2, Proc: c.guest, Nested: []raygo.ObjectID{handle}}})
+	handle := c.actor.Object(model.HandleIndex)
+	c.do(&Submit{Submit: msg.Submit{Task: id, Class: 2, Proc: c.guest, Nested: []model.ObjectID{handle}}})
 }
 
 func (c *visitedCounter) call() {
-	c.calls = append(c.calls, raygo.NewTaskID(c.s.ID, visitor, uint32(len(c.calls))))
+	c.calls = append(c.calls, model.NewTaskID(c.s.ID, visitor, uint32(len(c.calls))))
 	c.submit(c.calls[len(c.calls)-1])
 }
 
@@ -54,7 +54,7 @@ func (c *visitedCounter) forget() {
 	if c.forgotten == len(c.calls) || c.s.Task(c.calls[c.forgotten]) != nil {
 		return
 	}
-	result := []raygo.ObjectID{c.calls[c.forgotten].Object(0)}
+	result := []model.ObjectID{c.calls[c.forgotten].Object(0)}
 	c.forgotten++
 	if o := c.s.Object(result[0]); o == nil || !slices.Equal(o.Value.Bytes, []byte{byte(c.forgotten)}) {
 		c.t.Fatalf("call %d gives %+v", c.forgotten, o)
@@ -92,18 +92,18 @@ func TestACallFromAnotherJobCountsOnceHoweverOftenItIsSent(t *testing.T) {
 func TestOnlyTheLatestIncarnationOfAProxyActsForItsVisitor(t *testing.T) {
 	c := newVisitedCounter(t)
 	c.call()
-	earlier, result := c.guest, []raygo.ObjectID{c.calls[0].Object(0)}
+	earlier, result := c.guest, []model.ObjectID{c.calls[0].Object(0)}
 	c.award++
 	c.attach()
 	const late = 99
 	c.do(&Join{Proc: late, Peer: "guest"}, &ProxyAttach{late, msg.ProxyAttach{Visitor: visitor, Actor: c.actor}})
-	for _, stale := range []raygo.ProcID{earlier, late} {
+	for _, stale := range []model.ProcID{earlier, late} {
 		c.do(&Release{Proc: stale, Objects: result, ForJob: true})
-		again := raygo.NewTaskID(c.s.ID, visitor, 7)
-		handle := []raygo.ObjectID{c.actor.Object(raygo.HandleIndex)}
+		again := model.NewTaskID(c.s.ID, visitor, 7)
+		handle := []model.ObjectID{c.actor.Object(model.HandleIndex)}
 		c.do(&Submit{Submit: msg.Submit{Task: again, Class: 2, Proc: stale, Nested: handle}})
-		receipt, _ := c.s.receipt(c.s.Proc(stale), raygo.Receipt(c.s.ID, stale))
-		isTold := slices.Equal(receipt.Bytes, []byte{byte(raygo.VisitSuperseded)})
+		receipt, _ := c.s.receipt(c.s.Proc(stale), model.Receipt(c.s.ID, stale))
+		isTold := slices.Equal(receipt.Bytes, []byte{byte(model.VisitSuperseded)})
 		if !isTold || c.s.Task(again) != nil || c.s.Proc(visitor).Holds() != 1 {
 			t.Errorf("process %d still acts for the visitor; its receipt is %+v", stale, receipt)
 		}

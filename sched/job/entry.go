@@ -3,7 +3,7 @@ package job
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,7 +16,7 @@ type (
 	// Start is the first entry.
 	Start struct {
 		// Driver is the process that began the job. Detached says that the job outlives it.
-		Driver   raygo.ProcID
+		Driver   model.ProcID
 		Detached bool
 
 		// Expire is how long a detached job is kept while nobody uses it. 0 means for ever.
@@ -47,7 +47,7 @@ type (
 	// Define adds a class. Classes are numbered in the order of their entries, from 1: see NextClass.
 	Define struct {
 		Function string
-		Options  raygo.Options
+		Options  model.Options
 
 		// Def is the class as the core's caller has encoded it. The core does not decode it.
 		Def []byte
@@ -61,13 +61,13 @@ type (
 type (
 	// Join attaches a process.
 	Join struct {
-		Proc raygo.ProcID
+		Proc model.ProcID
 		Peer string
 	}
 
 	// Leave says that a process has ended. What it held is released, unless it is the job's first driver
 	// or a driver that may attach again: see State.leave.
-	Leave struct{ Proc raygo.ProcID }
+	Leave struct{ Proc model.ProcID }
 
 	// Submit adds a task. Its Class is the job's own number.
 	Submit struct {
@@ -81,10 +81,10 @@ type (
 		Excess bool
 
 		// Refused is why the task fails at once, or nil if it is accepted.
-		Refused *raygo.Failure
+		Refused *model.Failure
 
 		// Upgrades is the actor that is to move to the class, or nil. No task is made then.
-		Upgrades *raygo.TaskID
+		Upgrades *model.TaskID
 	}
 
 	// Put adds an object whose value a process supplies.
@@ -111,7 +111,7 @@ type (
 type (
 	// Give hands a ready task to a peer under a new award.
 	Give struct {
-		Task raygo.TaskID
+		Task model.TaskID
 		Peer string
 	}
 
@@ -141,17 +141,17 @@ type (
 
 	// Reuse finishes a ready task with the result of an equal call, if that still exists.
 	Reuse struct {
-		Task  raygo.TaskID
+		Task  model.TaskID
 		Value msg.Value
 	}
 
 	// Stall makes a ready task wait until its lost arguments have been made again.
-	Stall struct{ Task raygo.TaskID }
+	Stall struct{ Task model.TaskID }
 
 	// Abort fails a task for which there is no place.
 	Abort struct {
-		Task raygo.TaskID
-		Why  raygo.Failure
+		Task model.TaskID
+		Why  model.Failure
 	}
 
 	// Overdue says that a cancelled attempt has not stopped in time. The task is settled without it.
@@ -162,7 +162,7 @@ type (
 type (
 	// Copy says that a peer has a copy.
 	Copy struct {
-		Object raygo.ObjectID
+		Object model.ObjectID
 		Peer   string
 
 		// Keeps says that the peer does not drop the copy when its memory is short.
@@ -171,7 +171,7 @@ type (
 
 	// Drop says that a peer has no copy.
 	Drop struct {
-		Object raygo.ObjectID
+		Object model.ObjectID
 		Peer   string
 	}
 
@@ -180,16 +180,16 @@ type (
 
 	// Name records the content hash (CID) of an object, as a holder has reported it.
 	Name struct {
-		Object    raygo.ObjectID
+		Object    model.ObjectID
 		Peer, CID string
 	}
 
 	// Replicate says how many copies there are to be.
 	Replicate struct {
-		Object raygo.ObjectID
+		Object model.ObjectID
 		Copies int
 	}
 
 	// Remind tells the processes that could not fetch an object to try again.
-	Remind struct{ Object raygo.ObjectID }
+	Remind struct{ Object model.ObjectID }
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A job may run tasks in a placement group of another job. It has a record of that foreign group too, which
@@ -17,8 +17,8 @@ const maxForeign = 1 << 10
 // SeeGroup is the entry that says where the bundles of a foreign group are, as the owner of its job
 // last told. At has one element for each of Bundles: its peer, or "" if it has none.
 type SeeGroup struct {
-	ID      raygo.TaskID
-	Bundles []raygo.Bundle
+	ID      model.TaskID
+	Bundles []model.Bundle
 	At      []string
 }
 
@@ -31,7 +31,7 @@ func (s *State) ForeignGroups() []*PlacementGroup {
 }
 
 // follow makes the record of a foreign group, unless there is one. Until the first SeeGroup it has no bundles.
-func (s *State) follow(id raygo.TaskID) {
+func (s *State) follow(id model.TaskID) {
 	if id.Job() == s.ID || s.groups.foreign[id] != nil {
 		return
 	}

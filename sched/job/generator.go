@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -16,17 +16,17 @@ type streamResult struct{}
 func (streamResult) promise(t *Task, submitter *Proc) {
 	s, opts := t.job, t.options()
 	t.stream = &stream{
-		ID: t.ID, Fixed: opts.FixedYields, Limit: opts.NumReturns, Consumers: []raygo.ProcID{submitter.ID},
+		ID: t.ID, Fixed: opts.FixedYields, Limit: opts.NumReturns, Consumers: []model.ProcID{submitter.ID},
 		job: s, task: t,
 	}
 	s.streams[t.ID] = t.stream
-	handle := s.newObject(t.ID.Object(raygo.StreamIndex), 0)
+	handle := s.newObject(t.ID.Object(model.StreamIndex), 0)
 	handle.set(msg.Value{Kind: msg.Inline})
 	submitter.hold(handle, 1)
 }
 
 // refer makes the record of an item, or of the list of all items, that is still to come.
-func (streamResult) refer(t *Task, id raygo.ObjectID) *Object {
+func (streamResult) refer(t *Task, id model.ObjectID) *Object {
 	if !t.stream.isToCome(id.Index()) {
 		return nil
 	}
@@ -44,17 +44,17 @@ func (streamResult) yield(t *Task, from string, item msg.Outcome) {
 		t.replaceIfLost(from, item)
 	case item.Index < st.Produced: // an earlier attempt has yielded it
 		s.discard(from, t.ID, item)
-	case item.Index > st.Produced, item.Index >= raygo.MaxYields:
+	case item.Index > st.Produced, item.Index >= model.MaxYields:
 		s.discard(from, t.ID, item)
-		t.fail(raygo.Fail(raygo.CodeApp, "it yielded item %d after %d items; the limit is %d",
-			item.Index, st.Produced, raygo.MaxYields))
+		t.fail(model.Fail(model.CodeApp, "it yielded item %d after %d items; the limit is %d",
+			item.Index, st.Produced, model.MaxYields))
 		t.stop(false)
 	default:
 		st.add(from, item)
 	}
 }
 
-func (streamResult) check(*Task, []msg.Outcome) *raygo.Failure    { return nil }
+func (streamResult) check(*Task, []msg.Outcome) *model.Failure    { return nil }
 func (streamResult) finish(t *Task, from string, _ []msg.Outcome) { t.stream.end(from, msg.Value{}) }
 func (streamResult) fail(t *Task, why msg.Value)                  { t.stream.end("", why) }
 
@@ -100,7 +100,7 @@ func (resumeStream) keepLineage(t *Task, outs []msg.Outcome, why msg.Value) {
 	if failed {
 		// The items before a failure stay readable. But what was cancelled runs no more (law 8).
 		onlyClosed := t.Cancel != nil && t.Cancel.Closed
-		if st.Produced == 0 || st.Fixed || why.Code == raygo.CodeCancelled && !onlyClosed {
+		if st.Produced == 0 || st.Fixed || why.Code == model.CodeCancelled && !onlyClosed {
 			return
 		}
 	}
@@ -133,7 +133,7 @@ func (resumeStream) lost(t *Task, item uint32) {
 	t.takeBack()
 	t.Attempt++
 	if limit := t.options().MaxRetries; !within(t.Crashes, limit) {
-		t.fail(raygo.Fail(raygo.CodeObjectLost,
+		t.fail(model.Fail(model.CodeObjectLost,
 			"item %d was lost and MaxRetries(%d) is used up (max attempts exceeded)", item, limit))
 		return
 	}
@@ -159,7 +159,7 @@ type regeneratedItems struct{}
 
 func (regeneratedItems) promise(*Task, *Proc) {}
 
-func (regeneratedItems) refer(t *Task, id raygo.ObjectID) *Object { return t.job.referToSettled(id) }
+func (regeneratedItems) refer(t *Task, id model.ObjectID) *Object { return t.job.referToSettled(id) }
 
 func (k regeneratedItems) yield(t *Task, from string, item msg.Outcome) {
 	t.replaceIfLost(from, item)
@@ -172,7 +172,7 @@ func (k regeneratedItems) yield(t *Task, from string, item msg.Outcome) {
 	}
 }
 
-func (regeneratedItems) check(*Task, []msg.Outcome) *raygo.Failure { return nil }
+func (regeneratedItems) check(*Task, []msg.Outcome) *model.Failure { return nil }
 
 // finish fails the lost items that this run did not reach. Items that were lost after the run had passed
 // them are made again by another run.
@@ -182,7 +182,7 @@ func (regeneratedItems) finish(t *Task, _ string, _ []msg.Outcome) {
 		if o.ID.Index() < t.Reached && o.Value.Kind == msg.None {
 			o.rebuild()
 		} else {
-			s.failObject(o.ID, failure(raygo.CodeObjectLost, "the generator ran again and yielded fewer items"))
+			s.failObject(o.ID, failure(model.CodeObjectLost, "the generator ran again and yielded fewer items"))
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (regeneratedItems) fail(t *Task, why msg.Value) {
 // itemsToRebuild are the task's lost items that have no new value yet, in order.
 func (t *Task) itemsToRebuild() (items []*Object) {
 	for _, i := range slices.Sorted(maps.Keys(t.job.rebuilding[t.ID])) {
-		if i < raygo.StreamIndex {
+		if i < model.StreamIndex {
 			items = append(items, t.job.Object(t.ID.Object(i)))
 		}
 	}

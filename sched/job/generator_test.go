@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,15 +18,15 @@ func yieldStored(s *State, n uint32, from, to uint32) {
 	}
 }
 
-func endAttempt(s *State, n uint32, status raygo.Status, outs ...msg.Outcome) {
+func endAttempt(s *State, n uint32, status model.Status, outs ...msg.Outcome) {
 	t := s.Task(taskID(n))
 	report := msg.TaskResult{Task: t.ID, Award: t.Award, Status: status, Outcomes: outs}
 	s.Apply(&End{Peer: t.At, TaskResult: report}, nil)
 }
 
-func loseAndWant(s *State, id raygo.ObjectID) {
+func loseAndWant(s *State, id model.ObjectID) {
 	s.Apply(&Drop{id, s.Object(id).Holders()[0]}, nil)
-	s.Apply(&Want{Proc: driver, Objects: []raygo.ObjectID{id}}, nil)
+	s.Apply(&Want{Proc: driver, Objects: []model.ObjectID{id}}, nil)
 }
 
 // itemKinds has a letter for each item: s if it is stored, f if it failed, - while it has no value.
@@ -40,7 +40,7 @@ func itemKinds(s *State, n, items uint32) (text string) {
 
 // A generator has made three items at peer b and has ended. The last is lost, and it runs again at c.
 func TestHowARegenerationEnds(t *testing.T) {
-	raised := msg.Outcome{Value: failure(raygo.CodeApp, "no")}
+	raised := msg.Outcome{Value: failure(model.CodeApp, "no")}
 	for _, tc := range []struct {
 		name  string
 		cut   bool
@@ -50,17 +50,17 @@ func TestHowARegenerationEnds(t *testing.T) {
 	}{
 		{"it makes the item", false, func(s *State) {
 			yieldStored(s, 1, 0, 3)
-			endAttempt(s, 1, raygo.StatusOK)
+			endAttempt(s, 1, model.StatusOK)
 		}, "sss", false},
 		{"it yields fewer items", false, func(s *State) {
 			yieldStored(s, 1, 0, 2)
-			endAttempt(s, 1, raygo.StatusOK)
+			endAttempt(s, 1, model.StatusOK)
 		}, "ssf", false},
-		{"it fails", false, func(s *State) { endAttempt(s, 1, raygo.StatusFailed, raised) }, "ssf", false},
+		{"it fails", false, func(s *State) { endAttempt(s, 1, model.StatusFailed, raised) }, "ssf", false},
 		{"an item is lost behind it", false, func(s *State) {
 			yieldStored(s, 1, 0, 3)
 			loseAndWant(s, taskID(1).Object(1))
-			endAttempt(s, 1, raygo.StatusOK)
+			endAttempt(s, 1, model.StatusOK)
 		}, "s-s", true},
 		{"it is stopped where it failed at first", true, func(s *State) { yieldStored(s, 1, 0, 3) }, "sss", false},
 	} {
@@ -70,9 +70,9 @@ func TestHowARegenerationEnds(t *testing.T) {
 			s.Apply(&Give{taskID(1), "b"}, nil)
 			yieldStored(s, 1, 0, 3)
 			if tc.cut {
-				endAttempt(s, 1, raygo.StatusFailed, raised)
+				endAttempt(s, 1, model.StatusFailed, raised)
 			} else {
-				endAttempt(s, 1, raygo.StatusOK)
+				endAttempt(s, 1, model.StatusOK)
 			}
 			loseAndWant(s, taskID(1).Object(2))
 			s.Apply(&Give{taskID(1), "c"}, nil)
@@ -97,7 +97,7 @@ func TestItemsOfARunningGeneratorAreIrreplaceableIfItCannotRunAgain(t *testing.T
 	}{{3, false, false}, {0, false, true}, {3, true, true}} {
 		s := begin(t).State
 		s.NoLineage = tc.noLineage
-		s.Apply(&Define{Options: raygo.Options{NumReturns: 1, MaxRetries: tc.retries, Generator: true}}, nil)
+		s.Apply(&Define{Options: model.Options{NumReturns: 1, MaxRetries: tc.retries, Generator: true}}, nil)
 		s.Apply(submit(1, fixed+1), nil)
 		s.Apply(&Give{taskID(1), "b"}, nil)
 		yieldStored(s, 1, 0, 1)
@@ -115,7 +115,7 @@ func BenchmarkRegenerate(b *testing.B) {
 			for _, e := range opening() {
 				s.Apply(e, nil)
 			}
-			s.Apply(&Define{Options: raygo.Options{NumReturns: 1, MaxRetries: -1, Generator: true}}, nil)
+			s.Apply(&Define{Options: model.Options{NumReturns: 1, MaxRetries: -1, Generator: true}}, nil)
 			for n := range others {
 				s.Apply(&Put{Object: result(2 + n), Proc: driver, Value: inline("v")}, nil)
 			}
@@ -123,7 +123,7 @@ func BenchmarkRegenerate(b *testing.B) {
 			for b.Loop() {
 				s.Apply(&Give{taskID(1), "b"}, nil)
 				yieldStored(s, 1, 0, 1)
-				endAttempt(s, 1, raygo.StatusOK)
+				endAttempt(s, 1, model.StatusOK)
 				loseAndWant(s, result(1))
 			}
 		})

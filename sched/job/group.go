@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,7 +20,7 @@ const (
 // PlacementGroup is the record of a placement group. Either all its bundles have a peer or none has, until
 // a peer is lost.
 type PlacementGroup struct {
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Number is the number of the class whose request created the group. That class has the group's
 	// name and options.
@@ -31,7 +31,7 @@ type PlacementGroup struct {
 
 	// Keeper is the process of the detached actor or the submitted program that created the group,
 	// or 0. The group is removed when that process ends. See also Actor.Keeping.
-	Keeper raygo.ProcID
+	Keeper model.ProcID
 
 	// Created is when the group was requested, in Unix nanoseconds.
 	Created int64
@@ -58,7 +58,7 @@ type PlacementGroup struct {
 
 	// Theirs are the bundles of a group that belongs to another job. The record of such a foreign
 	// group uses only ID, At, Removed and Waiters besides.
-	Theirs []raygo.Bundle
+	Theirs []model.Bundle
 
 	job *State
 
@@ -69,11 +69,11 @@ type PlacementGroup struct {
 
 // GroupWaiter is an object that gets a value once a group is whole.
 type GroupWaiter struct {
-	Object raygo.ObjectID
+	Object model.ObjectID
 	Value  msg.Value
 
 	// Asker is the actor that made the request, or zero if no actor did: see Actor.failGroupWaits.
-	Asker raygo.TaskID
+	Asker model.TaskID
 }
 
 // Results about placement groups.
@@ -91,44 +91,44 @@ type (
 // groups has a job's placement groups, and their indexes.
 type groups struct {
 	// byID has the job's own groups, with the removed ones that still have a record.
-	byID map[raygo.TaskID]*PlacementGroup
+	byID map[model.TaskID]*PlacementGroup
 
 	// named has those of them that have a name and are not removed.
 	named map[actorName]*PlacementGroup
 
 	// classes lists, for each group, the classes whose tasks run in it.
-	classes map[raygo.TaskID][]*Class
+	classes map[model.TaskID][]*Class
 
 	// removed lists the removed groups in byID, oldest first. It has at most keptRemoved.
-	removed []raygo.TaskID
+	removed []model.TaskID
 
 	// members has the unfinished tasks of each group, so that its removal needs no search of all
 	// tasks.
-	members map[raygo.TaskID]map[*Task]struct{}
+	members map[model.TaskID]map[*Task]struct{}
 
 	// keepers has every process that is the Keeper of a group, and askers every actor that is the
 	// Asker of a waiter. Both may have others too. They spare the end of most processes and actors
 	// a search of all groups.
-	keepers map[raygo.ProcID]bool
-	askers  map[raygo.TaskID]bool
+	keepers map[model.ProcID]bool
+	askers  map[model.TaskID]bool
 
 	// foreign has the groups of other jobs that this job uses. They are not in byID. followed
 	// counts those that are not removed, for the limit maxForeign.
-	foreign  map[raygo.TaskID]*PlacementGroup
+	foreign  map[model.TaskID]*PlacementGroup
 	followed int
 }
 
 func newGroups() groups {
 	return groups{
-		byID: map[raygo.TaskID]*PlacementGroup{}, named: map[actorName]*PlacementGroup{},
-		classes: map[raygo.TaskID][]*Class{}, foreign: map[raygo.TaskID]*PlacementGroup{},
-		members: map[raygo.TaskID]map[*Task]struct{}{}, keepers: map[raygo.ProcID]bool{},
-		askers: map[raygo.TaskID]bool{},
+		byID: map[model.TaskID]*PlacementGroup{}, named: map[actorName]*PlacementGroup{},
+		classes: map[model.TaskID][]*Class{}, foreign: map[model.TaskID]*PlacementGroup{},
+		members: map[model.TaskID]map[*Task]struct{}{}, keepers: map[model.ProcID]bool{},
+		askers: map[model.TaskID]bool{},
 	}
 }
 
 // Group finds a placement group's record, which may be that of a foreign one; nil if there is none.
-func (s *State) Group(id raygo.TaskID) *PlacementGroup {
+func (s *State) Group(id model.TaskID) *PlacementGroup {
 	return cmp.Or(s.groups.byID[id], s.groups.foreign[id])
 }
 
@@ -150,10 +150,10 @@ func (s *State) Groups() []*PlacementGroup {
 func byGroupID(a, b *PlacementGroup) int { return byTaskID(a.ID, b.ID) }
 
 // Request is what the group was created with: its name and its options.
-func (g *PlacementGroup) Request() *raygo.Request { return g.job.class(g.Number).Options.Request }
+func (g *PlacementGroup) Request() *model.Request { return g.job.class(g.Number).Options.Request }
 
 // Options are the group's bundles and its strategy.
-func (g *PlacementGroup) Options() *raygo.GroupOptions { return g.Request().Group }
+func (g *PlacementGroup) Options() *model.GroupOptions { return g.Request().Group }
 
 // Devices are the only ones that its bundles may take.
 func (g *PlacementGroup) Devices() msg.DeviceChoice {
@@ -161,7 +161,7 @@ func (g *PlacementGroup) Devices() msg.DeviceChoice {
 }
 
 // Bundles are the group's bundles. Those of a foreign one may not be known yet.
-func (g *PlacementGroup) Bundles() []raygo.Bundle {
+func (g *PlacementGroup) Bundles() []model.Bundle {
 	if g.Foreign() {
 		return g.Theirs
 	}
@@ -243,14 +243,14 @@ func (g *PlacementGroup) tasks() []*Task {
 	})
 }
 
-func (gs *groups) addMember(id raygo.TaskID, t *Task) {
+func (gs *groups) addMember(id model.TaskID, t *Task) {
 	if gs.members[id] == nil {
 		gs.members[id] = map[*Task]struct{}{}
 	}
 	gs.members[id][t] = struct{}{}
 }
 
-func (gs *groups) dropMember(id raygo.TaskID, t *Task) {
+func (gs *groups) dropMember(id model.TaskID, t *Task) {
 	delete(gs.members[id], t)
 	if len(gs.members[id]) == 0 {
 		delete(gs.members, id)

@@ -3,7 +3,7 @@ package job
 import (
 	"cmp"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -12,7 +12,7 @@ import (
 
 // RemoveGroup is the entry that ends a group, and all that runs or waits in it.
 type RemoveGroup struct {
-	ID  raygo.TaskID
+	ID  model.TaskID
 	Why string
 }
 
@@ -41,7 +41,7 @@ func (s *State) KeptByScript(r *msg.Submit) Entry {
 
 // scriptProcOf returns the running process of a submitted program from which a request descends. It returns 0
 // if there is none, or if a task in between has ended or outlives the program.
-func (s *State) scriptProcOf(r *msg.Submit) raygo.ProcID {
+func (s *State) scriptProcOf(r *msg.Submit) model.ProcID {
 	proc, t := r.Proc, s.Task(r.Parent)
 	for range maxCallDepth {
 		if t != nil && t.actor != nil {
@@ -97,13 +97,13 @@ func (g *PlacementGroup) failWork() {
 	for _, t := range g.tasks() {
 		switch {
 		case t.actor != nil:
-			t.actor.kill(raygo.ReasonGroupRemoved, gone.Message)
+			t.actor.kill(model.ReasonGroupRemoved, gone.Message)
 		case t.Settled:
 		case t.At == "":
 			t.fail(gone)
 		default:
 			t.stop(true)
-			t.fail(raygo.Fail(gone.Code, "it was killed, since %s", gone.Message).For(raygo.ReasonKilled))
+			t.fail(model.Fail(gone.Code, "it was killed, since %s", gone.Message).For(model.ReasonKilled))
 		}
 	}
 	for _, w := range g.Waiters {
@@ -128,12 +128,12 @@ func (g *PlacementGroup) giveBack() {
 }
 
 // GroupGone is why nothing can run in a group; nil if it exists and is not removed.
-func (s *State) GroupGone(id raygo.TaskID) *raygo.Failure {
+func (s *State) GroupGone(id model.TaskID) *model.Failure {
 	switch g := s.Group(id); {
 	case g == nil:
-		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed", id)
+		return model.Fail(model.CodeGroupRemoved, "placement group %s was removed", id)
 	case g.Removed != "":
-		return raygo.Fail(raygo.CodeGroupRemoved, "placement group %s was removed: %s", id, g.Removed)
+		return model.Fail(model.CodeGroupRemoved, "placement group %s was removed: %s", id, g.Removed)
 	}
 	return nil
 }

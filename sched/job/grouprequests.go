@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -11,21 +11,21 @@ import (
 // the job's state answers itself, without a worker.
 
 // groupRequest answers a request about a group. Package sdk/ipc describes the arguments.
-func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
-	var id raygo.TaskID
+func (s *State) groupRequest(e *Submit, from *Proc, r *model.Request) {
+	var id model.TaskID
 	rest := e.Args[copy(id[:], e.Args):]
 	switch r.Op {
-	case raygo.OpCreateGroup:
+	case model.OpCreateGroup:
 		s.answer(e, from, s.createGroup(e, r))
-	case raygo.OpAwaitGroup:
+	case model.OpAwaitGroup:
 		value := raw(nil)
 		if len(rest) > 0 {
 			value = raw(rest[1:])
-			value.Format = raygo.Format(rest[0])
+			value.Format = model.Format(rest[0])
 		}
 		s.follow(id)
 		s.awaitGroup(e, from, id, value)
-	case raygo.OpRemoveGroup:
+	case model.OpRemoveGroup:
 		s.Group(id).remove("by " + s.whoAsks(e.Proc, e.Parent))
 		s.answer(e, from, raw(nil))
 	default:
@@ -34,7 +34,7 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 			g = s.GroupNamed(r.Namespace, r.Name)
 		}
 		if g == nil {
-			s.answer(e, from, failure(raygo.CodeGroupRemoved, "the job has no such placement group"))
+			s.answer(e, from, failure(model.CodeGroupRemoved, "the job has no such placement group"))
 			return
 		}
 		s.answer(e, from, raw(slices.Concat(g.ID[:], g.Meta)))
@@ -43,16 +43,16 @@ func (s *State) groupRequest(e *Submit, from *Proc, r *raygo.Request) {
 
 // createGroup makes the record of a group, whose ID is that of the request, and returns the answer.
 // A repeated request changes nothing.
-func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
+func (s *State) createGroup(e *Submit, r *model.Request) msg.Value {
 	switch other := s.GroupNamed(r.Namespace, r.Name); {
 	case s.Group(e.Task) != nil:
 		return raw(nil)
 	case e.Refused != nil:
 		return msg.Fail(e.Refused)
 	case other != nil:
-		return failure(raygo.CodeNameTaken, "the name %q is taken by placement group %s", r.Name, other.ID)
+		return failure(model.CodeNameTaken, "the name %q is taken by placement group %s", r.Name, other.ID)
 	case len(s.groups.byID)-len(s.groups.removed) >= MaxGroups:
-		return failure(raygo.CodeQueueFull, "the job has %d placement groups, the limit: remove some", MaxGroups)
+		return failure(model.CodeQueueFull, "the job has %d placement groups, the limit: remove some", MaxGroups)
 	}
 	n := len(r.Group.Bundles)
 	g := &PlacementGroup{
@@ -69,7 +69,7 @@ func (s *State) createGroup(e *Submit, r *raygo.Request) msg.Value {
 
 // awaitGroup gives the request's result a value once a group is whole, which may be now. It fails
 // if the group is removed first.
-func (s *State) awaitGroup(e *Submit, from *Proc, id raygo.TaskID, value msg.Value) {
+func (s *State) awaitGroup(e *Submit, from *Proc, id model.TaskID, value msg.Value) {
 	switch g, gone := s.Group(id), s.GroupGone(id); {
 	case gone != nil:
 		s.answer(e, from, msg.Fail(gone))
@@ -105,8 +105,8 @@ func (a *Actor) failGroupWaits() {
 		return
 	}
 	asked := func(w GroupWaiter) bool { return w.Asker == a.ID }
-	var waits []raygo.ObjectID
-	for _, table := range []map[raygo.TaskID]*PlacementGroup{a.job.groups.byID, a.job.groups.foreign} {
+	var waits []model.ObjectID
+	for _, table := range []map[model.TaskID]*PlacementGroup{a.job.groups.byID, a.job.groups.foreign} {
 		for _, g := range table {
 			for _, w := range g.Waiters {
 				if asked(w) {
@@ -116,9 +116,9 @@ func (a *Actor) failGroupWaits() {
 			g.Waiters = slices.DeleteFunc(g.Waiters, asked)
 		}
 	}
-	slices.SortFunc(waits, func(x, y raygo.ObjectID) int { return slices.Compare(x[:], y[:]) })
+	slices.SortFunc(waits, func(x, y model.ObjectID) int { return slices.Compare(x[:], y[:]) })
 	for _, id := range waits {
-		a.job.failObject(id, failure(raygo.CodeOwnerDied,
+		a.job.failObject(id, failure(model.CodeOwnerDied,
 			"%s asked whether a placement group is ready, and was killed or has crashed: ask the group again", a))
 	}
 }

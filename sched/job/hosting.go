@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // An actor with KeepAlive outlives the program that made it. It stays in that program's job, so that the
@@ -66,10 +66,10 @@ func (e *ProgramEnded) apply(s *State) {
 			g.remove("the program that created it has ended, and it was not detached")
 		}
 	}
-	why := raygo.Fail(raygo.CodeCancelled, "the job's program has ended")
+	why := model.Fail(model.CodeCancelled, "the job's program has ended")
 	for _, a := range s.Actors() {
 		if a.creation != nil && !a.creation.Lasts {
-			a.kill(raygo.ReasonCreatorEnded, "the program that created it has ended, and it was not detached")
+			a.kill(model.ReasonCreatorEnded, "the program that created it has ended, and it was not detached")
 		}
 	}
 	for _, t := range slices.Collect(s.Tasks) {

@@ -8,14 +8,14 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // index is a map from the IDs of one job's objects to values. A task is stored under the ID of its
 // result 0. A process numbers its tasks in sequence, so results 0 lie side by side in chunks, where a
 // plain map would miss the CPU's cache at each lookup. Parts and items are in a plain map.
 type index[V comparable] struct {
-	job raygo.JobID
+	job model.JobID
 
 	// n counts the values in chunks and other together.
 	n int
@@ -23,7 +23,7 @@ type index[V comparable] struct {
 	// chunks has the values for results 0, and no chunk in it is empty. other has the values for
 	// all other objects.
 	chunks map[chunkKey]*chunk[V]
-	other  map[raygo.ObjectID]V
+	other  map[model.ObjectID]V
 
 	// recent caches the last few chunks that were used, because tasks are submitted in one chunk
 	// while they end in another.
@@ -37,7 +37,7 @@ type index[V comparable] struct {
 // chunkKey names the chunk for a run of one process's tasks: those whose sequence numbers, without
 // their low chunkBits, equal high.
 type chunkKey struct {
-	proc raygo.ProcID
+	proc model.ProcID
 	high uint32
 }
 
@@ -51,15 +51,15 @@ type chunk[V comparable] struct {
 	slots [1 << chunkBits]V
 }
 
-func newIndex[V comparable](job raygo.JobID) *index[V] {
-	return &index[V]{job: job, chunks: map[chunkKey]*chunk[V]{}, other: map[raygo.ObjectID]V{}}
+func newIndex[V comparable](job model.JobID) *index[V] {
+	return &index[V]{job: job, chunks: map[chunkKey]*chunk[V]{}, other: map[model.ObjectID]V{}}
 }
 
 // locate finds a task's chunk, which may be nil, and its slot there. It reads the ID in place: the
-// methods of raygo.TaskID copy it, and this runs some twenty times for each task.
-func (x *index[V]) locate(id *raygo.TaskID) (*chunk[V], uint32) {
+// methods of model.TaskID copy it, and this runs some twenty times for each task.
+func (x *index[V]) locate(id *model.TaskID) (*chunk[V], uint32) {
 	seq := binary.BigEndian.Uint32(id[16:])
-	key := chunkKey{raygo.ProcID(binary.BigEndian.Uint64(id[8:])), seq >> chunkBits}
+	key := chunkKey{model.ProcID(binary.BigEndian.Uint64(id[8:])), seq >> chunkBits}
 	c := x.cached(key)
 	if *c == nil || (*c).key != key {
 		*c = x.chunks[key]
@@ -73,15 +73,15 @@ func (x *index[V]) cached(k chunkKey) **chunk[V] {
 }
 
 // first returns the ID of the object's task if the object is its result 0, and otherwise nil.
-func first(id *raygo.ObjectID) *raygo.TaskID {
-	if binary.BigEndian.Uint32(id[len(raygo.TaskID{}):]) != 0 {
+func first(id *model.ObjectID) *model.TaskID {
+	if binary.BigEndian.Uint32(id[len(model.TaskID{}):]) != 0 {
 		return nil
 	}
-	return (*raygo.TaskID)(id[:])
+	return (*model.TaskID)(id[:])
 }
 
 // get is what is kept for id, zero for nothing.
-func (x *index[V]) get(id raygo.ObjectID) V {
+func (x *index[V]) get(id model.ObjectID) V {
 	if t := first(&id); t != nil {
 		return x.task(t)
 	}
@@ -89,15 +89,15 @@ func (x *index[V]) get(id raygo.ObjectID) V {
 }
 
 // task is what is kept for a task's result 0. It is zero for a task of another job.
-func (x *index[V]) task(id *raygo.TaskID) (v V) {
-	if c, i := x.locate(id); c != nil && raygo.JobID(id[:]) == x.job {
+func (x *index[V]) task(id *model.TaskID) (v V) {
+	if c, i := x.locate(id); c != nil && model.JobID(id[:]) == x.job {
 		return c.slots[i]
 	}
 	return v
 }
 
 // set stores v under id, which must be of the index's job. The zero value deletes.
-func (x *index[V]) set(id raygo.ObjectID, v V) {
+func (x *index[V]) set(id model.ObjectID, v V) {
 	if t := first(&id); t != nil {
 		x.setTask(t, v)
 		return
@@ -114,7 +114,7 @@ func (x *index[V]) set(id raygo.ObjectID, v V) {
 
 // setTask sets the value for a task's ID. The zero value deletes it, and a chunk that becomes empty
 // is kept as the spare.
-func (x *index[V]) setTask(id *raygo.TaskID, v V) {
+func (x *index[V]) setTask(id *model.TaskID, v V) {
 	c, i := x.locate(id)
 	if c == nil {
 		c, x.spare = x.spare, nil
@@ -139,12 +139,12 @@ func (x *index[V]) setTask(id *raygo.TaskID, v V) {
 }
 
 // all yields everything, in no order.
-func (x *index[V]) all() iter.Seq2[raygo.ObjectID, V] {
+func (x *index[V]) all() iter.Seq2[model.ObjectID, V] {
 	var zero V
-	return func(yield func(raygo.ObjectID, V) bool) {
+	return func(yield func(model.ObjectID, V) bool) {
 		for k, c := range x.chunks {
 			for i, v := range c.slots {
-				if v != zero && !yield(raygo.NewTaskID(x.job, k.proc, k.high<<chunkBits|uint32(i)).Object(0), v) {
+				if v != zero && !yield(model.NewTaskID(x.job, k.proc, k.high<<chunkBits|uint32(i)).Object(0), v) {
 					return
 				}
 			}
@@ -166,12 +166,12 @@ func (x *index[V]) sortedChunks() []chunkKey {
 
 // sorted yields everything in an order that depends only on the IDs. The index must not change
 // meanwhile.
-func (x *index[V]) sorted() iter.Seq2[raygo.ObjectID, V] {
+func (x *index[V]) sorted() iter.Seq2[model.ObjectID, V] {
 	var zero V
-	return func(yield func(raygo.ObjectID, V) bool) {
+	return func(yield func(model.ObjectID, V) bool) {
 		for _, k := range x.sortedChunks() {
 			for i, v := range x.chunks[k].slots {
-				if v != zero && !yield(raygo.NewTaskID(x.job, k.proc, k.high<<chunkBits|uint32(i)).Object(0), v) {
+				if v != zero && !yield(model.NewTaskID(x.job, k.proc, k.high<<chunkBits|uint32(i)).Object(0), v) {
 					return
 				}
 			}
@@ -185,6 +185,6 @@ func (x *index[V]) sorted() iter.Seq2[raygo.ObjectID, V] {
 }
 
 // ByObjectID orders IDs, for loops whose effects must not depend on the order of a map.
-func ByObjectID(a, b raygo.ObjectID) int { return bytes.Compare(a[:], b[:]) }
+func ByObjectID(a, b model.ObjectID) int { return bytes.Compare(a[:], b[:]) }
 
-func byTaskID(a, b raygo.TaskID) int { return bytes.Compare(a[:], b[:]) }
+func byTaskID(a, b model.TaskID) int { return bytes.Compare(a[:], b[:]) }

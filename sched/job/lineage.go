@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -36,7 +36,7 @@ type lineage struct {
 }
 
 // size is what the call adds to Load.Lineage, in bytes.
-func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(raygo.ObjectID{})) }
+func (c *Call) size() int64 { return int64(len(c.Args) + len(c.Deps)*len(model.ObjectID{})) }
 
 // addLineage keeps the lineage of a task whose results could be lost, unless it has one already.
 func (s *State) addLineage(ln lineage) {
@@ -58,8 +58,8 @@ func (s *State) addLineage(ln lineage) {
 	for i := range ln.Last + 1 {
 		count(i)
 	}
-	count(raygo.StreamIndex)
-	count(raygo.CompletedIndex)
+	count(model.StreamIndex)
+	count(model.CompletedIndex)
 	if ln.Live == 0 {
 		return
 	}
@@ -201,7 +201,7 @@ func (o *Object) CanBeMadeElsewhere() bool {
 }
 
 // whyLost says why the object cannot be made again; nil if it can.
-func (o *Object) whyLost() *raygo.Failure {
+func (o *Object) whyLost() *model.Failure {
 	const lost = "object %s was lost with the peers that held it"
 	s := o.job
 	switch ln := s.lineage[o.ID.Task()]; {
@@ -216,7 +216,7 @@ func (o *Object) whyLost() *raygo.Failure {
 	case !s.Shared:
 		return o.loss("object %s cannot be read any more: it was damaged on disk", o.ID)
 	case o.Copies != nil && o.Copies.WithOwner:
-		return raygo.Fail(raygo.CodeOwnerDied, "object %s: the peer that owned it died with its only copy, "+
+		return model.Fail(model.CodeOwnerDied, "object %s: the peer that owned it died with its only copy, "+
 			"and it cannot be recomputed: it came from Put, or its task has MaxRetries(0)", o.ID)
 	case s.NoLineage:
 		return o.loss(lost+", and its job began at a peer with --no-lineage", o.ID)
@@ -255,8 +255,8 @@ func (o *Object) unlistRebuilding() {
 }
 
 // loss is the failure that says why the object is not to be had.
-func (o *Object) loss(format string, args ...any) *raygo.Failure {
-	f := raygo.Fail(raygo.CodeObjectLost, format, args...)
+func (o *Object) loss(format string, args ...any) *model.Failure {
+	f := model.Fail(model.CodeObjectLost, format, args...)
 	f.Object = o.ID.String()
 	return f
 }

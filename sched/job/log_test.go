@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -27,17 +27,17 @@ type author struct {
 
 func oneOf[T any](a *author, all ...T) T { return all[a.IntN(len(all))] }
 
-func (a *author) task() raygo.TaskID { return taskID(a.seq - min(a.seq, a.Uint32N(8))) }
+func (a *author) task() model.TaskID { return taskID(a.seq - min(a.seq, a.Uint32N(8))) }
 
-func (a *author) object() raygo.ObjectID {
-	return a.task().Object(oneOf[uint32](a, 0, 0, 0, 0, 1, 2, raygo.CompletedIndex))
+func (a *author) object() model.ObjectID {
+	return a.task().Object(oneOf[uint32](a, 0, 0, 0, 0, 1, 2, model.CompletedIndex))
 }
 
-func (a *author) objects() []raygo.ObjectID {
-	return []raygo.ObjectID{a.object(), a.object()}[:a.IntN(3)]
+func (a *author) objects() []model.ObjectID {
+	return []model.ObjectID{a.object(), a.object()}[:a.IntN(3)]
 }
 
-func (a *author) outcome(t raygo.TaskID, i uint32) msg.Outcome {
+func (a *author) outcome(t model.TaskID, i uint32) msg.Outcome {
 	big := stored(t.Object(i))
 	return msg.Outcome{Index: i, Value: oneOf(a, inline("v"), big, big), Nested: oneOf(a, nil, nil, a.objects())}
 }
@@ -86,9 +86,9 @@ func (a *author) advance(t *Task, peer string) Entry {
 	e := &End{Peer: t.At, TaskResult: msg.TaskResult{Task: t.ID, Award: t.Award}}
 	switch {
 	case a.IntN(4) == 0:
-		e.Status = oneOf(a, raygo.StatusDied, raygo.StatusNotStarted, raygo.StatusRetry)
+		e.Status = oneOf(a, model.StatusDied, model.StatusNotStarted, model.StatusRetry)
 		e.Missing, e.Denied = t.Deps, []string{peer}
-		e.Outcomes = []msg.Outcome{{Value: failure(raygo.CodeApp, "no")}}
+		e.Outcomes = []msg.Outcome{{Value: failure(model.CodeApp, "no")}}
 	case t.Number == plain:
 		e.Outcomes = []msg.Outcome{a.outcome(t.ID, 0)}
 	case t.Number == pair:

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 )
 
@@ -42,7 +42,7 @@ func withoutMessages(log []byte) (plain []byte) {
 
 func clearMessages(sh *shape, v reflect.Value) {
 	switch {
-	case sh.typ == reflect.TypeFor[raygo.Failure]():
+	case sh.typ == reflect.TypeFor[model.Failure]():
 		v.FieldByName("Message").SetString("")
 	case sh.kind == reflect.Struct:
 		for _, field := range sh.fields {

@@ -1,7 +1,7 @@
 package job
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,11 +21,11 @@ func (m method) submit(s *State, e *Submit, from *Proc) {
 
 // admit announces a call to the owner and reports true, or fails the call if its actor is dead or unknown.
 // nested are the refs in the call's arguments, of which the actor's handle is the first.
-func (method) admit(t *Task, nested []raygo.ObjectID) bool {
+func (method) admit(t *Task, nested []model.ObjectID) bool {
 	id := actorOf(nested)
 	switch a := t.job.actors[id]; {
 	case id.IsZero():
-		t.fail(raygo.Fail(raygo.CodeRefused, "the call names no actor"))
+		t.fail(model.Fail(model.CodeRefused, "the call names no actor"))
 	case a == nil:
 		t.fail(forgotten(id))
 	case a.Death != nil:
@@ -38,17 +38,17 @@ func (method) admit(t *Task, nested []raygo.ObjectID) bool {
 }
 
 // forgotten is the failure of a request about an actor of which the job has no record.
-func forgotten(id raygo.TaskID) *raygo.Failure {
-	return &raygo.Failure{
-		Code: raygo.CodeActorDied, Reason: raygo.ReasonUnwanted, Actor: id.String(),
+func forgotten(id model.TaskID) *model.Failure {
+	return &model.Failure{
+		Code: model.CodeActorDied, Reason: model.ReasonUnwanted, Actor: id.String(),
 		Message: "actor " + id.String() + " has died and no handle to it was left, or it is of another job",
 	}
 }
 
 // actorOf is the actor whose handle is the first of some refs; zero if that is no handle.
-func actorOf(nested []raygo.ObjectID) raygo.TaskID {
-	if len(nested) == 0 || nested[0].Index() != raygo.HandleIndex {
-		return raygo.TaskID{}
+func actorOf(nested []model.ObjectID) model.TaskID {
+	if len(nested) == 0 || nested[0].Index() != model.HandleIndex {
+		return model.TaskID{}
 	}
 	return nested[0].Task()
 }
@@ -77,17 +77,17 @@ func (method) sharesFailure() bool { return false }
 
 // interrupt takes a call away from an incarnation that has ended. If the actor restarts, the call is tried
 // again out of the same budget as for its errors.
-func (t *Task) interrupt(why *raygo.Failure) {
+func (t *Task) interrupt(why *model.Failure) {
 	hadEnded := t.Unsafe
 	if t.At != "" {
 		t.takeBack()
 	}
 	switch {
 	case t.Cancel != nil:
-		t.cancelled("cancelled; "+why.Message, raygo.CancelStopped)
-	case why.Code == raygo.CodeActorUnavailable && t.resendable():
+		t.cancelled("cancelled; "+why.Message, model.CancelStopped)
+	case why.Code == model.CodeActorUnavailable && t.resendable():
 		t.resend(why, hadEnded)
-	case why.Code == raygo.CodeActorUnavailable && within(t.Errors, t.options().MaxRetries):
+	case why.Code == model.CodeActorUnavailable && within(t.Errors, t.options().MaxRetries):
 		t.retry(msg.Fail(why), &t.Errors, 0, 0)
 	default:
 		t.fail(why)

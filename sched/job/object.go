@@ -3,14 +3,14 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Object is the record behind a ref: the value once there is one, and who still needs it. It goes
 // when nobody does (law 6).
 type Object struct {
-	ID raygo.ObjectID
+	ID model.ObjectID
 
 	// Value has Kind None until the object is resolved, and again while a lost object is being made
 	// anew.
@@ -18,7 +18,7 @@ type Object struct {
 
 	// Nested are the refs inside the value. Each adds one to the Contained of the object that it
 	// names.
-	Nested []raygo.ObjectID
+	Nested []model.ObjectID
 
 	// Copies says where the bytes are. It is nil for an object that has never been stored.
 	Copies *Copies
@@ -28,7 +28,7 @@ type Object struct {
 
 	// Submitter is a process that is told the value without asking, if it still holds a ref by
 	// then. Usually it is the one that submitted the task.
-	Submitter raygo.ProcID
+	Submitter model.ProcID
 
 	// Maker is the number of the class of the object's task. It is 0 if no task makes the object,
 	// or if the class was dropped. See also privateMaker.
@@ -73,8 +73,8 @@ type Object struct {
 
 // Waiter is a process that has asked for an object.
 type Waiter struct {
-	Proc raygo.ProcID
-	Mode raygo.WantMode
+	Proc model.ProcID
+	Mode model.WantMode
 }
 
 // Needed reports whether anything but lineage keeps the object.
@@ -90,7 +90,7 @@ func (o *Object) Function() string {
 	return ""
 }
 
-func (s *State) newObject(id raygo.ObjectID, maker uint32) *Object {
+func (s *State) newObject(id model.ObjectID, maker uint32) *Object {
 	o := &Object{ID: id, Maker: maker, job: s}
 	s.objects.set(id, o)
 	if ln := s.lineage[id.Task()]; ln != nil {
@@ -101,7 +101,7 @@ func (s *State) newObject(id raygo.ObjectID, maker uint32) *Object {
 
 // refer returns the record of an object that somebody names, and makes it if that is a part or an item
 // which has none yet. It returns nil if the object is gone or never existed.
-func (s *State) refer(id raygo.ObjectID) *Object {
+func (s *State) refer(id model.ObjectID) *Object {
 	if o := s.Object(id); o != nil {
 		return o
 	}
@@ -113,13 +113,13 @@ func (s *State) refer(id raygo.ObjectID) *Object {
 
 // referToSettled makes the record of an object that a settled task did not make: an item past the end of
 // its stream, the list of the items, or a part of a failed result. It returns nil for others.
-func (s *State) referToSettled(id raygo.ObjectID) *Object {
+func (s *State) referToSettled(id model.ObjectID) *Object {
 	if st := s.streams[id.Task()]; st != nil && st.Ended {
 		return st.late(id)
 	}
 	// Who asks late for a part of a failed result is told the same as who asked early.
 	whole := s.Object(id.Task().Object(0))
-	if id.Index() >= raygo.HandleIndex || whole == nil || whole.Value.Kind != msg.Failed {
+	if id.Index() >= model.HandleIndex || whole == nil || whole.Value.Kind != msg.Failed {
 		return nil
 	}
 	o := s.newObject(id, whole.Maker)
@@ -149,7 +149,7 @@ func (o *Object) set(v msg.Value) {
 }
 
 // resolve gives an object its value, once (law 1). from is the peer that has the bytes, if it is stored.
-func (s *State) resolve(from string, id raygo.ObjectID, v msg.Value, nested []raygo.ObjectID) {
+func (s *State) resolve(from string, id model.ObjectID, v msg.Value, nested []model.ObjectID) {
 	if o := s.Object(id); o != nil && o.Value.Kind == msg.None {
 		o.fill(from, v, nested)
 		o.announce()
@@ -159,11 +159,11 @@ func (s *State) resolve(from string, id raygo.ObjectID, v msg.Value, nested []ra
 }
 
 // failObject resolves an object to a failure.
-func (s *State) failObject(id raygo.ObjectID, why msg.Value) { s.resolve(s.Owner, id, why, nil) }
+func (s *State) failObject(id model.ObjectID, why msg.Value) { s.resolve(s.Owner, id, why, nil) }
 
 // fill gives the object a value that the peer from has just made, and keeps the objects that it refers
 // to. It tells no waiter: see announce.
-func (o *Object) fill(from string, v msg.Value, nested []raygo.ObjectID) {
+func (o *Object) fill(from string, v msg.Value, nested []model.ObjectID) {
 	o.set(v)
 	if o.HasBytes() {
 		o.madeAt(from)
@@ -192,7 +192,7 @@ func (o *Object) announce() {
 }
 
 // tell sends the value to the waiters, and to the processes in others, which have not asked for it.
-func (o *Object) tell(others ...raygo.ProcID) {
+func (o *Object) tell(others ...model.ProcID) {
 	for _, w := range o.Waiters {
 		o.notify(w, true)
 	}
@@ -230,7 +230,7 @@ func (o *Object) Notice(w Waiter, wanted bool) *msg.Notify {
 }
 
 // refuse tells a waiter that it will not get an object.
-func (s *State) refuse(w Waiter, id raygo.ObjectID, why msg.Value) {
+func (s *State) refuse(w Waiter, id model.ObjectID, why msg.Value) {
 	s.emit(&msg.Notify{Proc: w.Proc, Object: id, Value: why, Wanted: true, Mode: w.Mode})
 }
 
@@ -304,11 +304,11 @@ func (o *Object) collect() {
 		}
 	}
 	for _, w := range o.Waiters {
-		s.refuse(w, o.ID, failure(raygo.CodeObjectFreed, "object %s was released", o.ID))
+		s.refuse(w, o.ID, failure(model.CodeObjectFreed, "object %s was released", o.ID))
 	}
 	switch st := s.streams[o.ID.Task()]; {
 	case st == nil:
-	case o.ID.Index() == raygo.StreamIndex:
+	case o.ID.Index() == model.StreamIndex:
 		st.release()
 	case o.Value.Kind == msg.None:
 		st.unexpect()

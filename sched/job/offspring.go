@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // The actors and groups that an actor has made follow its checkpoint. The owner sees to that, with
@@ -17,8 +17,8 @@ func (a *Actor) Children() []*Actor {
 }
 
 // InCheckpoint returns the objects to which the actor's checkpoint refers, also by way of others.
-func (a *Actor) InCheckpoint() map[raygo.ObjectID]bool {
-	found := map[raygo.ObjectID]bool{}
+func (a *Actor) InCheckpoint() map[model.ObjectID]bool {
+	found := map[model.ObjectID]bool{}
 	if a.Checkpoint == nil {
 		return found
 	}
@@ -47,11 +47,11 @@ func (a *Actor) IsHandedOut() bool {
 
 // asKeeper is the Keeper of the groups that last as long as the actor. It names no process, so the end
 // of none removes them. Logs have it, so it must not change.
-func (a *Actor) asKeeper() raygo.ProcID {
+func (a *Actor) asKeeper() model.ProcID {
 	const beyondAnyCount = 1 << 31
-	hash := raygo.ProcID(14695981039346656037) // FNV-1a
+	hash := model.ProcID(14695981039346656037) // FNV-1a
 	for _, b := range a.ID {
-		hash = (hash ^ raygo.ProcID(b)) * 1099511628211
+		hash = (hash ^ model.ProcID(b)) * 1099511628211
 	}
 	return hash | beyondAnyCount
 }
@@ -67,7 +67,7 @@ func (a *Actor) Keeping(g *PlacementGroup) Entry {
 func (a *Actor) KeptGroups() []*PlacementGroup { return a.job.GroupsKeptBy(a.asKeeper()) }
 
 // GroupsKeptBy are the groups with a Keeper that are not removed, by ID.
-func (s *State) GroupsKeptBy(keeper raygo.ProcID) []*PlacementGroup {
+func (s *State) GroupsKeptBy(keeper model.ProcID) []*PlacementGroup {
 	if !s.groups.keepers[keeper] {
 		return nil
 	}

@@ -3,7 +3,7 @@ package job
 import (
 	"math"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -12,7 +12,7 @@ import (
 // that every release knows.
 
 // Collected is a result: the record of an object that was Published has gone.
-type Collected struct{ Object raygo.ObjectID }
+type Collected struct{ Object model.ObjectID }
 
 // MarkPublished notes in a private State that the owner has the object too.
 func (o *Object) MarkPublished() { o.published = true }
@@ -24,7 +24,7 @@ func (o *Object) Published() bool { return o.published }
 func (o *Object) Dependents() []*Task { return o.dependents }
 
 // CanRefer reports whether a request that names the object would find it, or make its record.
-func (s *State) CanRefer(id raygo.ObjectID) bool {
+func (s *State) CanRefer(id model.ObjectID) bool {
 	if s.Object(id) != nil {
 		return true
 	}
@@ -35,11 +35,11 @@ func (s *State) CanRefer(id raygo.ObjectID) bool {
 		return t.options().NumReturns != 0 && id.Index() <= uint32(t.options().Parts())
 	}
 	whole := s.Object(id.Task().Object(0))
-	return whole != nil && whole.Value.Kind == msg.Failed && id.Index() < raygo.HandleIndex
+	return whole != nil && whole.Value.Kind == msg.Failed && id.Index() < model.HandleIndex
 }
 
 // ObjectsOf returns the records of the objects of an unfinished task or of a stream, with the stream's handle.
-func (s *State) ObjectsOf(id raygo.TaskID) (all []*Object) {
+func (s *State) ObjectsOf(id model.TaskID) (all []*Object) {
 	var indices uint32
 	if st := s.streams[id]; st != nil {
 		indices = max(st.Produced, st.Asked)
@@ -54,13 +54,13 @@ func (s *State) ObjectsOf(id raygo.TaskID) (all []*Object) {
 	for i := range indices {
 		add(i)
 	}
-	add(raygo.CompletedIndex)
-	add(raygo.StreamIndex)
+	add(model.CompletedIndex)
+	add(model.StreamIndex)
 	return all
 }
 
 // Position says how far a stream has come. It is nil if there is no such stream.
-func (s *State) Position(id raygo.TaskID) *msg.StreamPosition {
+func (s *State) Position(id model.TaskID) *msg.StreamPosition {
 	st := s.streams[id]
 	if st == nil {
 		return nil
@@ -72,10 +72,10 @@ func (s *State) Position(id raygo.TaskID) *msg.StreamPosition {
 }
 
 // StreamAt returns the entries that put a stream at a position. Its handle must have a record.
-func StreamAt(id raygo.TaskID, consumer raygo.ProcID, at *msg.StreamPosition) []Entry {
-	produced := min(at.Produced, raygo.MaxYields)
+func StreamAt(id model.TaskID, consumer model.ProcID, at *msg.StreamPosition) []Entry {
+	produced := min(at.Produced, model.MaxYields)
 	st := &stream{
-		ID: id, Consumers: []raygo.ProcID{consumer}, Produced: produced, Taken: min(at.Taken, produced),
+		ID: id, Consumers: []model.ProcID{consumer}, Produced: produced, Taken: min(at.Taken, produced),
 		Ended: at.Ended, Failure: at.Failure,
 	}
 	return []Entry{st, NewYield("", &msg.Yielded{Task: id, Digest: at.Digest})}
@@ -96,9 +96,9 @@ func (o *Object) wasPrivate() bool { return o.Maker == privateMaker }
 
 // Expect returns the entries that make a record without a value for an object that is private to a process. The
 // process holds it, and has promised its value: see Promised.
-func Expect(id raygo.ObjectID, by raygo.ProcID) []Entry {
+func Expect(id model.ObjectID, by model.ProcID) []Entry {
 	record := &Object{ID: id, Put: true, Submitter: by, Maker: privateMaker}
-	return []Entry{record, &Borrow{Proc: by, Objects: []raygo.ObjectID{id}}}
+	return []Entry{record, &Borrow{Proc: by, Objects: []model.ObjectID{id}}}
 }
 
 // IsExpected reports whether the object was made by Expect, and still has neither a value nor a task.
@@ -107,7 +107,7 @@ func (o *Object) IsExpected() bool {
 }
 
 // Expected returns the objects that are expected of a process.
-func (p *Proc) Expected(s *State) (all []raygo.ObjectID) {
+func (p *Proc) Expected(s *State) (all []model.ObjectID) {
 	for id := range p.refs.sorted() {
 		if o := s.Object(id); o.IsExpected() && o.Submitter == p.ID {
 			all = append(all, id)
@@ -155,7 +155,7 @@ func (t *Task) Children(yield func(*Task) bool) {
 }
 
 // FirstAttemptAt returns the task if a peer has its first attempt, even if it is settled, and otherwise nil.
-func (s *State) FirstAttemptAt(id raygo.TaskID, peer string) *Task {
+func (s *State) FirstAttemptAt(id model.TaskID, peer string) *Task {
 	isIt := func(t *Task) bool { return t != nil && t.ID == id && t.At == peer && t.Attempt == 0 }
 	if t := s.Task(id); isIt(t) {
 		return t

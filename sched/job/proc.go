@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,7 +14,7 @@ const MaxKept = 1 << 20
 
 // Proc is a process that is attached to the job.
 type Proc struct {
-	ID raygo.ProcID
+	ID model.ProcID
 
 	// Peer is the peer at which the process is attached. It is "" for a driver's first process that
 	// has ended, and whose record stays, and for a visitor.
@@ -31,7 +31,7 @@ type Proc struct {
 func (p *Proc) Holds() int { return p.refs.n }
 
 // HoldsOf counts the process's refs to one object.
-func (p *Proc) HoldsOf(id raygo.ObjectID) int32 { return p.refs.get(id) }
+func (p *Proc) HoldsOf(id model.ObjectID) int32 { return p.refs.get(id) }
 
 // hold adds n holds on an object, or takes them away.
 func (p *Proc) hold(o *Object, n int32) {
@@ -119,7 +119,7 @@ func (e *Put) apply(s *State) {
 
 // holder is the record that counts the holds which a process asks for: its own, or the first
 // driver's for those of a detached job itself. For a guest, its visitor stands in the place of the job.
-func (s *State) holder(id raygo.ProcID, forJob bool) *Proc {
+func (s *State) holder(id model.ProcID, forJob bool) *Proc {
 	switch p := s.asker(id); {
 	case p == nil || !forJob:
 		return p
@@ -190,7 +190,7 @@ func (e *Want) apply(s *State) {
 		} else if last, ok := s.receipt(s.procs[e.Proc], id); ok {
 			s.emit(&msg.Notify{Proc: w.Proc, Object: id, Value: last, Wanted: true, Mode: w.Mode})
 		} else {
-			s.refuse(w, id, failure(raygo.CodeObjectFreed, "object %s was released, or is of another job", id))
+			s.refuse(w, id, failure(model.CodeObjectFreed, "object %s was released, or is of another job", id))
 		}
 	}
 }

@@ -5,17 +5,17 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Task finds an unfinished task; nil if there is none.
-func (s *State) Task(id raygo.TaskID) *Task { return s.tasks.task(&id) }
+func (s *State) Task(id model.TaskID) *Task { return s.tasks.task(&id) }
 
 // Object finds an object's record; nil if there is none.
-func (s *State) Object(id raygo.ObjectID) *Object { return s.objects.get(id) }
+func (s *State) Object(id model.ObjectID) *Object { return s.objects.get(id) }
 
 // Proc finds an attached process; nil if there is none.
-func (s *State) Proc(id raygo.ProcID) *Proc { return s.procs[id] }
+func (s *State) Proc(id model.ProcID) *Proc { return s.procs[id] }
 
 // Plain reports whether peers of every release can read the job's log.
 func (s *State) Plain() bool { return s.plain }
@@ -99,7 +99,7 @@ func (s *State) Peers() []string {
 }
 
 // CallOf finds what a task was submitted with, while it is unfinished or has lineage; else nil.
-func (s *State) CallOf(id raygo.TaskID) *Call {
+func (s *State) CallOf(id model.TaskID) *Call {
 	if t := s.Task(id); t != nil {
 		return &t.Call
 	}

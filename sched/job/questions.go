@@ -3,22 +3,22 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Questions returns requests that stand for all the answers which the processes at a peer still wait for, in no
 // order. A Borrow stands for one ref to a result whose value comes unasked.
 func (s *State) Questions(peer string) (open []msg.Request) {
-	isThere := func(id raygo.ProcID) bool { return s.procs[id] != nil && s.procs[id].Peer == peer }
+	isThere := func(id model.ProcID) bool { return s.procs[id] != nil && s.procs[id].Peer == peer }
 	for o := range s.Objects {
 		for _, w := range o.Waiters {
 			if isThere(w.Proc) {
-				open = append(open, &msg.Want{Proc: w.Proc, Mode: w.Mode, Objects: []raygo.ObjectID{o.ID}})
+				open = append(open, &msg.Want{Proc: w.Proc, Mode: w.Mode, Objects: []model.ObjectID{o.ID}})
 			}
 		}
 		if o.Value.Kind == msg.None && isThere(o.Submitter) {
-			refs := slices.Repeat([]raygo.ObjectID{o.ID}, int(s.procs[o.Submitter].HoldsOf(o.ID)))
+			refs := slices.Repeat([]model.ObjectID{o.ID}, int(s.procs[o.Submitter].HoldsOf(o.ID)))
 			open = append(open, &msg.Borrow{Proc: o.Submitter, Objects: refs})
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,45 +20,45 @@ const maxAnswer = 8 << 20
 // submit carries a request out, and gives its result the answer. No task is made.
 func (request) submit(s *State, e *Submit, from *Proc) {
 	switch r := s.class(uint32(e.Class)).Options.Request; r.Op {
-	case raygo.OpFindActor:
+	case model.OpFindActor:
 		if a := s.named[actorName{r.Namespace, r.Name}]; a != nil {
 			s.answerWith(e, from, a)
 		} else {
-			s.answer(e, from, failure(raygo.CodeNoActor, "no living actor has the name %q", r.Name))
+			s.answer(e, from, failure(model.CodeNoActor, "no living actor has the name %q", r.Name))
 		}
-	case raygo.OpKillActor, raygo.OpRestartActor:
+	case model.OpKillActor, model.OpRestartActor:
 		cause := "it was killed by " + s.whoAsks(e.Proc, e.Parent)
 		if r.Name != "" {
 			cause = fmt.Sprintf("its name %q was given to another actor while its job was unreachable", r.Name)
 		}
 		switch a := s.actors[actorOf(e.Nested)]; {
 		case a == nil:
-		case r.Op == raygo.OpKillActor:
-			a.kill(raygo.ReasonKilled, cause)
+		case r.Op == model.OpKillActor:
+			a.kill(model.ReasonKilled, cause)
 		default:
 			a.restart(cause)
 		}
 		s.answer(e, from, raw(nil))
-	case raygo.OpNamedActors:
+	case model.OpNamedActors:
 		s.answer(e, from, s.actorNames())
-	case raygo.OpActorClass:
+	case model.OpActorClass:
 		s.answer(e, from, s.classOfActor(actorOf(e.Nested)))
-	case raygo.OpCreateGroup, raygo.OpAwaitGroup, raygo.OpRemoveGroup, raygo.OpFindGroup:
+	case model.OpCreateGroup, model.OpAwaitGroup, model.OpRemoveGroup, model.OpFindGroup:
 		s.groupRequest(e, from, r)
-	case raygo.OpPromise:
+	case model.OpPromise:
 		s.promise(e, from)
 	default:
-		s.answer(e, from, failure(raygo.CodeRefused, "the job's owner does not know request %d: upgrade it", r.Op))
+		s.answer(e, from, failure(model.CodeRefused, "the job's owner does not know request %d: upgrade it", r.Op))
 	}
 }
 
 // raw makes an inline value of bytes that have no encoding.
 func raw(b []byte) msg.Value {
-	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
+	return msg.Value{Kind: msg.Inline, Format: model.FormatRaw, Bytes: b, Size: uint64(len(b))}
 }
 
 // answer gives result 0 of a Submit its value at once, if the class has such a result.
-func (s *State) answer(e *Submit, to *Proc, v msg.Value, nested ...raygo.ObjectID) {
+func (s *State) answer(e *Submit, to *Proc, v msg.Value, nested ...model.ObjectID) {
 	if s.class(uint32(e.Class)).Options.NumReturns == 0 {
 		return
 	}
@@ -70,7 +70,7 @@ func (s *State) answer(e *Submit, to *Proc, v msg.Value, nested ...raygo.ObjectI
 
 // answerWith answers with an actor, in the form of ipc.FoundActor.
 func (s *State) answerWith(e *Submit, to *Proc, a *Actor) {
-	s.answer(e, to, raw(slices.Concat(a.ID[:], a.Options().Meta)), a.ID.Object(raygo.HandleIndex))
+	s.answer(e, to, raw(slices.Concat(a.ID[:], a.Options().Meta)), a.ID.Object(model.HandleIndex))
 }
 
 // actorNames lists the names in the form that ipc.ParseNamedActors reads.
@@ -84,14 +84,14 @@ func (s *State) actorNames() msg.Value {
 		}
 	}
 	if len(b) > maxAnswer {
-		return failure(raygo.CodeQueueFull, "the names of %d actors do not fit one answer: use raygo list actors",
+		return failure(model.CodeQueueFull, "the names of %d actors do not fit one answer: use raygo list actors",
 			len(s.named))
 	}
 	return raw(b)
 }
 
 // whoAsks describes the task or program that made a request, for a message that people read.
-func (s *State) whoAsks(proc raygo.ProcID, parent raygo.TaskID) string {
+func (s *State) whoAsks(proc model.ProcID, parent model.TaskID) string {
 	switch t := s.Task(parent); {
 	case t != nil:
 		return fmt.Sprintf("task %s (%s)", t.Class().Function, t.ID)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -23,7 +23,7 @@ func (a *Actor) mayRestart() bool {
 }
 
 // crashed handles the end of an incarnation that its executor has reported.
-func (a *Actor) crashed(why *raygo.Failure) {
+func (a *Actor) crashed(why *model.Failure) {
 	t := a.creation
 	if a.Death != nil || !a.mayRestart() {
 		a.die(reasonOfDeath(why), why.Message+a.restartsUsed(), nil)
@@ -42,7 +42,7 @@ func (a *Actor) crashed(why *raygo.Failure) {
 	if !t.Serves {
 		wait = restartBackoff
 	}
-	if !t.Serves && a.Checkpoint != nil && why.Code != raygo.CodePeerDied {
+	if !t.Serves && a.Checkpoint != nil && why.Code != model.CodePeerDied {
 		a.crashedInRestore()
 	}
 	t.retry(msg.Fail(why), &t.Crashes, wait, restartBackoffMax)
@@ -63,17 +63,17 @@ func (a *Actor) restart(cause string) {
 	switch {
 	case a.Death != nil || a.Dying:
 	case !a.mayRestart():
-		a.kill(raygo.ReasonKilled, cause+a.restartsUsed())
+		a.kill(model.ReasonKilled, cause+a.restartsUsed())
 	case a.creation.At != "":
 		a.Dying = true
-		a.interrupt(raygo.Fail(raygo.CodeWorkerCrashed, "%s", cause))
+		a.interrupt(model.Fail(model.CodeWorkerCrashed, "%s", cause))
 		a.creation.stop(true)
 	}
 }
 
 // interrupt takes back the calls that the current incarnation has, and kills the actors that it
 // created unless it has checkpoints. Calls that were not sent to it go on waiting.
-func (a *Actor) interrupt(why *raygo.Failure) {
+func (a *Actor) interrupt(why *model.Failure) {
 	a.Crash = why
 	a.dropUnsafe()
 	for _, t := range a.Calls() {
@@ -88,8 +88,8 @@ func (a *Actor) interrupt(why *raygo.Failure) {
 }
 
 // Unavailable returns the failure for a call that met a restart. what says what became of the call.
-func (a *Actor) Unavailable(what string) *raygo.Failure {
-	f := raygo.Fail(raygo.CodeActorUnavailable, "%s is restarting, and %s; the cause: %s", a, what, a.Crash.Message)
+func (a *Actor) Unavailable(what string) *model.Failure {
+	f := model.Fail(model.CodeActorUnavailable, "%s is restarting, and %s; the cause: %s", a, what, a.Crash.Message)
 	f.Actor, f.PID = a.ID.String(), a.Crash.PID
 	return f
 }

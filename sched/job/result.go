@@ -3,7 +3,7 @@ package job
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -78,7 +78,7 @@ type (
 	// Free says that a peer can delete an object's bytes.
 	Free struct {
 		Peer   string
-		Object raygo.ObjectID
+		Object model.ObjectID
 	}
 
 	// Moved says that an object's copies have changed.

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -15,18 +15,18 @@ type resultKind interface {
 	promise(t *Task, submitter *Proc)
 	// refer makes the record of another object of the unfinished task. It returns nil if the task
 	// makes no such object.
-	refer(t *Task, id raygo.ObjectID) *Object
+	refer(t *Task, id model.ObjectID) *Object
 	// yield takes an item that the current attempt sends before its end.
 	yield(t *Task, from string, item msg.Outcome)
 	// check returns why the outcomes of an attempt that succeeded are not those of this kind, or nil.
-	check(t *Task, outs []msg.Outcome) *raygo.Failure
+	check(t *Task, outs []msg.Outcome) *model.Failure
 	// finish and fail give a value to every object of a task that was just settled.
 	finish(t *Task, from string, outs []msg.Outcome)
 	fail(t *Task, why msg.Value)
 }
 
 // kindsOf chooses what kind of result a class has, and how it recovers.
-func kindsOf(o *raygo.Options) (resultKind, recovery) {
+func kindsOf(o *model.Options) (resultKind, recovery) {
 	switch {
 	case o.Actor != nil:
 		return creationResult{}, runAgain{}
@@ -57,7 +57,7 @@ func (singleResult) promise(t *Task, submitter *Proc) {
 	}
 }
 
-func (singleResult) refer(t *Task, id raygo.ObjectID) *Object {
+func (singleResult) refer(t *Task, id model.ObjectID) *Object {
 	if id.Index() != 0 || t.options().NumReturns == 0 {
 		return nil
 	}
@@ -66,7 +66,7 @@ func (singleResult) refer(t *Task, id raygo.ObjectID) *Object {
 
 func (singleResult) yield(t *Task, from string, item msg.Outcome) { t.job.discard(from, t.ID, item) }
 
-func (singleResult) check(t *Task, outs []msg.Outcome) *raygo.Failure {
+func (singleResult) check(t *Task, outs []msg.Outcome) *model.Failure {
 	return countMismatch(t.options(), outs)
 }
 
@@ -92,7 +92,7 @@ func (k partsResult) promise(t *Task, submitter *Proc) {
 	}
 }
 
-func (partsResult) refer(t *Task, id raygo.ObjectID) *Object {
+func (partsResult) refer(t *Task, id model.ObjectID) *Object {
 	if id.Index() > uint32(t.options().Parts()) {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (t *Task) deliver(from string, outs []msg.Outcome) {
 }
 
 // countMismatch is the failure of a report that lacks one value for each result, in order; else nil.
-func countMismatch(o *raygo.Options, outs []msg.Outcome) *raygo.Failure {
+func countMismatch(o *model.Options, outs []msg.Outcome) *model.Failure {
 	parts, got := o.Parts(), len(outs)
 	if parts > 0 || got > 1 {
 		got-- // the composite itself
@@ -145,8 +145,8 @@ func countMismatch(o *raygo.Options, outs []msg.Outcome) *raygo.Failure {
 	if ok {
 		return nil
 	}
-	return &raygo.Failure{
-		Code: raygo.CodeCountMismatch, Want: o.NumReturns, Got: got,
+	return &model.Failure{
+		Code: model.CodeCountMismatch, Want: o.NumReturns, Got: got,
 		Message: "the number of results does not match NumReturns",
 	}
 }

@@ -1,7 +1,7 @@
 package job
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -12,7 +12,7 @@ import (
 // Resumable is what a job knows about a process of such a driver. It is zero for others.
 type Resumable struct {
 	// First is the first process of the same driver. In that process's own record it is its own ID.
-	First raygo.ProcID
+	First model.ProcID
 
 	// Resends is true while the process sends again what the driver's earlier processes had sent.
 	// It may use their IDs meanwhile.
@@ -21,13 +21,13 @@ type Resumable struct {
 	// Current and Last are set only in the record of the first process. Current is the driver's
 	// latest process. Last is the ID of the last Submit or Put that the job has received from any
 	// of them, so the driver sends again what came after it.
-	Current raygo.ProcID
-	Last    raygo.TaskID
+	Current model.ProcID
+	Last    model.TaskID
 }
 
 // Resume is an entry that ties a process to the first one of its driver, which may be itself.
 type Resume struct {
-	Proc raygo.ProcID
+	Proc model.ProcID
 	msg.Resumption
 }
 
@@ -36,7 +36,7 @@ type Away struct{ First *Proc }
 
 // resumableProc restores a Resumable from a snapshot.
 type resumableProc struct {
-	Proc raygo.ProcID
+	Proc model.ProcID
 	Resumable
 }
 
@@ -67,7 +67,7 @@ func (e *Resume) apply(s *State) {
 
 // asker returns the record of a process whose requests count, or nil. Those of a driver's earlier
 // process may come late, and do not count.
-func (s *State) asker(id raygo.ProcID) *Proc {
+func (s *State) asker(id model.ProcID) *Proc {
 	if p := s.procs[id]; p != nil && (p.First == 0 || p.Peer != "") {
 		return p
 	}
@@ -75,8 +75,8 @@ func (s *State) asker(id raygo.ProcID) *Proc {
 }
 
 // received notes a Submit or a Put of a process, and returns the record that holds what it makes.
-func (s *State) received(p *Proc, id raygo.TaskID) *Proc {
-	if p.First == 0 || id.Seq() >= raygo.SeqLimit {
+func (s *State) received(p *Proc, id model.TaskID) *Proc {
+	if p.First == 0 || id.Seq() >= model.SeqLimit {
 		return p
 	}
 	first := s.procs[p.First]
@@ -90,15 +90,15 @@ func (s *State) received(p *Proc, id raygo.TaskID) *Proc {
 	return p
 }
 
-// receipt answers a resending process that asks for the object raygo.Receipt. The value is the ID of the
+// receipt answers a resending process that asks for the object model.Receipt. The value is the ID of the
 // last Submit or Put that the job has from its driver. A guest has a receipt of its own kind. ok is false
 // for any other request.
-func (s *State) receipt(p *Proc, id raygo.ObjectID) (v msg.Value, ok bool) {
+func (s *State) receipt(p *Proc, id model.ObjectID) (v msg.Value, ok bool) {
 	if p.Visitor != 0 {
 		return s.visitReceipt(p, id)
 	}
 	first := s.procs[p.First]
-	if !p.Resends || first == nil || id != raygo.Receipt(s.ID, p.ID) {
+	if !p.Resends || first == nil || id != model.Receipt(s.ID, p.ID) {
 		return v, false
 	}
 	last := first.Last
@@ -155,7 +155,7 @@ func (s *State) releaseEarlier(first *Proc) {
 }
 
 // MayGive reports whether a process may use an ID for a call or a put.
-func (s *State) MayGive(proc raygo.ProcID, id raygo.TaskID) bool {
+func (s *State) MayGive(proc model.ProcID, id model.TaskID) bool {
 	if proc.Gave(id) {
 		return true
 	}
@@ -165,14 +165,14 @@ func (s *State) MayGive(proc raygo.ProcID, id raygo.TaskID) bool {
 
 // MayHaveGiven reports whether an ID may have been made by a process, or by an earlier process of the
 // same driver.
-func (s *State) MayHaveGiven(proc raygo.ProcID, id raygo.TaskID) bool {
+func (s *State) MayHaveGiven(proc model.ProcID, id model.TaskID) bool {
 	p := s.procs[proc]
 	return proc.Gave(id) || p != nil && p.First != 0 && p.First != proc
 }
 
 // Giver returns the process that made a task's ID. If that process is gone, it returns the number that
 // is in the ID.
-func (s *State) Giver(id raygo.TaskID) raygo.ProcID {
+func (s *State) Giver(id model.TaskID) model.ProcID {
 	switch {
 	case s.procs[id.Proc()] != nil:
 		return id.Proc()

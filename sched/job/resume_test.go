@@ -6,13 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // nextExtended is nextWithActors, with classes that come and go and drivers that attach again.
 func (a *author) nextExtended() Entry {
-	proc, first := oneOf[raygo.ProcID](a, driver, 2, 2, 3), oneOf[raygo.ProcID](a, driver, 2, 3)
+	proc, first := oneOf[model.ProcID](a, driver, 2, 2, 3), oneOf[model.ProcID](a, driver, 2, 3)
 	switch n := a.IntN(100); {
 	case n < 3 && len(a.s.vacant) > 0:
 		defines := slices.DeleteFunc(openingWithActors(), func(e Entry) bool { _, ok := e.(*Define); return !ok })

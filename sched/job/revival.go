@@ -1,6 +1,6 @@
 package job
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // An actor whose last handle has gone may have made results that are still in use. If one is lost, the
 // call that made it has to run again. So an actor with the option Revives leaves the lineage of its
@@ -24,9 +24,9 @@ func (a *Actor) revive() {
 	if ln == nil || a.creation != nil || !ln.Cut {
 		return
 	}
-	a.Crash = raygo.Fail(raygo.CodeObjectLost, "one of its results was lost after its end")
+	a.Crash = model.Fail(model.CodeObjectLost, "one of its results was lost after its end")
 	a.Death, a.Dying, a.Retired = nil, false, false
-	a.Creator = raygo.TaskID{} // which may have ended since
+	a.Creator = model.TaskID{} // which may have ended since
 	ln.Cut = false             // If it now dies of another cause, that is final.
 	ln.Attempt++
 	t := &Task{Call: ln.Call, Rebuilt: true}
@@ -34,7 +34,7 @@ func (a *Actor) revive() {
 	t.Deps, t.Pins = s.pin(t.Deps), s.pin(t.Pins)
 	s.emit(ActorChanged{a})
 	if len(t.Deps) < len(ln.Deps) {
-		t.fail(raygo.Fail(raygo.CodeObjectLost, "it cannot start again, since an argument of its constructor is gone"))
+		t.fail(model.Fail(model.CodeObjectLost, "it cannot start again, since an argument of its constructor is gone"))
 		return
 	}
 	s.rebuilt = append(s.rebuilt, t)

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestASnapshotKeepsWhetherADeadActorMayBeRevived(t *testing.T) {
 	const maker, produce = fixed + 1, fixed + 2
 	actor := taskID(1)
-	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
+	handle := []model.ObjectID{actor.Object(model.HandleIndex)}
 	s := replay(t, encode(slices.Values(opening())))
 	do := func(entries ...Entry) {
 		for _, e := range entries {
@@ -30,12 +30,12 @@ func TestASnapshotKeepsWhetherADeadActorMayBeRevived(t *testing.T) {
 		}})
 	}
 	revivesFor := func(n uint32) bool {
-		do(&PeerLost{Peer: "b"}, &Want{Proc: driver, Objects: []raygo.ObjectID{result(n)}})
+		do(&PeerLost{Peer: "b"}, &Want{Proc: driver, Objects: []model.ObjectID{result(n)}})
 		return s.Actor(actor).Restarting()
 	}
 
-	do(&Define{Options: raygo.Options{MaxRetries: -1, Actor: &raygo.ActorOptions{Revives: true}}},
-		&Define{Options: raygo.Options{NumReturns: 1, MaxRetries: -1, Method: &raygo.MethodOptions{}}},
+	do(&Define{Options: model.Options{MaxRetries: -1, Actor: &model.ActorOptions{Revives: true}}},
+		&Define{Options: model.Options{NumReturns: 1, MaxRetries: -1, Method: &model.MethodOptions{}}},
 		submit(1, maker))
 	start()
 	for _, n := range []uint32{2, 3, 4} {
@@ -54,7 +54,7 @@ func TestASnapshotKeepsWhetherADeadActorMayBeRevived(t *testing.T) {
 	if !revivesFor(3) {
 		t.Fatal("the actor stays dead after its second end")
 	}
-	do(&Abort{Task: actor, Why: *raygo.Fail(raygo.CodeSetup, "no worker starts")})
+	do(&Abort{Task: actor, Why: *model.Fail(model.CodeSetup, "no worker starts")})
 	if revivesFor(4) {
 		t.Fatal("the actor starts again after a death of another cause")
 	}

@@ -1,7 +1,7 @@
 package job
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -27,7 +27,7 @@ type role interface {
 	sharesFailure() bool
 }
 
-func roleOf(o *raygo.Options) role {
+func roleOf(o *model.Options) role {
 	switch {
 	case o.Actor != nil:
 		return constructor{}

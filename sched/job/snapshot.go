@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -51,19 +51,19 @@ func (s *State) snapshotRecords(add func(Entry)) {
 type (
 	// holds restores the number of refs that a process has to an object.
 	holds struct {
-		Proc   raygo.ProcID
-		Object raygo.ObjectID
+		Proc   model.ProcID
+		Object model.ObjectID
 		Times  int32
 	}
 
 	// awaits restores that a task waits for the value of an argument.
 	awaits struct {
-		Task   raygo.TaskID
-		Object raygo.ObjectID
+		Task   model.TaskID
+		Object model.ObjectID
 	}
 
 	// childOf restores the place of a task in the tree of tasks.
-	childOf struct{ Task, Parent raygo.TaskID }
+	childOf struct{ Task, Parent model.TaskID }
 )
 
 // snapshotLinks adds what ties the records together: the processes with their refs, the arguments

@@ -3,7 +3,7 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/slab"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -12,7 +12,7 @@ import (
 // Other packages may read its exported fields and those of its records, but only Apply writes them.
 // It is not safe for concurrent use.
 type State struct {
-	ID raygo.JobID
+	ID model.JobID
 	Start
 	Progress
 
@@ -42,7 +42,7 @@ type State struct {
 
 	// procs are the attached processes. The record of a driver's first process may stay after that
 	// process has ended, to keep what it held: see State.leave.
-	procs map[raygo.ProcID]*Proc
+	procs map[model.ProcID]*Proc
 	// visitors counts the records in procs that are visitors: see Visiting.
 	visitors int
 
@@ -55,17 +55,17 @@ type State struct {
 
 	// streams and lineage are keyed by the ID of the task that they describe. Both may outlive that
 	// task.
-	streams map[raygo.TaskID]*stream
-	lineage map[raygo.TaskID]*lineage
+	streams map[model.TaskID]*stream
+	lineage map[model.TaskID]*lineage
 
 	// actors has the living actors, and the dead ones whose handle or creation task still has a
 	// record.
-	actors map[raygo.TaskID]*Actor
+	actors map[model.TaskID]*Actor
 
 	// named and created are indexes of the living actors. named finds one by its name, and created
 	// finds those that have a given actor as their Creator.
 	named   map[actorName]*Actor
-	created map[raygo.TaskID][]*Actor
+	created map[model.TaskID][]*Actor
 
 	// keptAlive counts the living actors and the unremoved placement groups that have the option
 	// KeepAlive. The job outlasts its program while this is above zero.
@@ -73,7 +73,7 @@ type State struct {
 
 	// lastGiver caches the last answer of Giver's search, because IDs come in runs from one
 	// process.
-	lastGiver raygo.ProcID
+	lastGiver model.ProcID
 
 	groups groups
 
@@ -86,11 +86,11 @@ type State struct {
 
 	// copiesAt lists, for each holder, the objects that have it in Copies.Holders. So the loss of a
 	// peer needs no search of all objects.
-	copiesAt map[string]map[raygo.ObjectID]*Object
+	copiesAt map[string]map[model.ObjectID]*Object
 
 	// rebuilding has, by task, the indices of objects that were lost and have no new value yet. Each of
 	// them has a record.
-	rebuilding map[raygo.TaskID]map[uint32]bool
+	rebuilding map[model.TaskID]map[uint32]bool
 
 	// reruns has the unfinished tasks that are Rebuilt.
 	reruns map[*Task]bool
@@ -192,14 +192,14 @@ type Class struct {
 }
 
 // New returns the state before the first entry.
-func New(id raygo.JobID) *State {
+func New(id model.JobID) *State {
 	return &State{
 		ID: id, plain: true,
-		procs: map[raygo.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
-		streams: map[raygo.TaskID]*stream{}, lineage: map[raygo.TaskID]*lineage{},
+		procs: map[model.ProcID]*Proc{}, tasks: newIndex[*Task](id), objects: newIndex[*Object](id),
+		streams: map[model.TaskID]*stream{}, lineage: map[model.TaskID]*lineage{},
 		groups: newGroups(), reruns: map[*Task]bool{},
-		copiesAt: map[string]map[raygo.ObjectID]*Object{}, rebuilding: map[raygo.TaskID]map[uint32]bool{},
-		actors: map[raygo.TaskID]*Actor{}, named: map[actorName]*Actor{}, created: map[raygo.TaskID][]*Actor{},
+		copiesAt: map[string]map[model.ObjectID]*Object{}, rebuilding: map[model.TaskID]map[uint32]bool{},
+		actors: map[model.TaskID]*Actor{}, named: map[actorName]*Actor{}, created: map[model.TaskID][]*Actor{},
 	}
 }
 
@@ -265,8 +265,8 @@ func without[T comparable](list []T, v T) []T {
 	return slices.DeleteFunc(list, func(have T) bool { return have == v })
 }
 
-func failure(code raygo.Code, format string, args ...any) msg.Value {
-	return msg.Fail(raygo.Fail(code, format, args...))
+func failure(code model.Code, format string, args ...any) msg.Value {
+	return msg.Fail(model.Fail(code, format, args...))
 }
 
 func (e *Start) apply(s *State) {
@@ -301,11 +301,11 @@ func (e *PeerLost) apply(s *State) {
 	creations := slices.DeleteFunc(slices.Clone(given), func(t *Task) bool { return t.options().Actor == nil })
 	for _, t := range slices.Concat(creations, given) {
 		if t.At == e.Peer { // else it has ended with one before it
-			why := raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason)
+			why := model.Fail(model.CodePeerDied, "peer %s, which had it, is gone: %s", e.Peer, e.Reason)
 			if e.Reason == Drained {
-				why.Reason = raygo.ReasonDrained
+				why.Reason = model.ReasonDrained
 			}
-			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{Status: raygo.StatusDied, Failure: why}})
+			t.ended(&End{Peer: e.Peer, TaskResult: msg.TaskResult{Status: model.StatusDied, Failure: why}})
 		}
 	}
 }

@@ -5,21 +5,21 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-const driver raygo.ProcID = 1
+const driver model.ProcID = 1
 
-var jobID = raygo.JobID{7}
+var jobID = model.JobID{7}
 
-func taskID(n uint32) raygo.TaskID { return raygo.NewTaskID(jobID, driver, n) }
+func taskID(n uint32) model.TaskID { return model.NewTaskID(jobID, driver, n) }
 
-func result(n uint32) raygo.ObjectID { return taskID(n).Object(0) }
+func result(n uint32) model.ObjectID { return taskID(n).Object(0) }
 
 func inline(s string) msg.Value { return msg.Value{Kind: msg.Inline, Bytes: []byte(s)} }
 
-func stored(id raygo.ObjectID) msg.Value {
+func stored(id model.ObjectID) msg.Value {
 	return msg.Value{Kind: msg.Stored, Size: 1 << 20, Store: id}
 }
 
@@ -35,11 +35,11 @@ const (
 func opening() []Entry {
 	return []Entry{
 		&Start{Driver: driver, Detached: true}, &Elect{Peer: "a"}, &Share{}, &Join{driver, "a"},
-		&Define{Function: "plain", Options: raygo.Options{NumReturns: 1, MaxRetries: 1}},
-		&Define{Function: "pair", Options: raygo.Options{NumReturns: 2, MaxRetries: 3}},
-		&Define{Function: "generator", Options: raygo.Options{NumReturns: 1, MaxRetries: 3, Generator: true}},
+		&Define{Function: "plain", Options: model.Options{NumReturns: 1, MaxRetries: 1}},
+		&Define{Function: "pair", Options: model.Options{NumReturns: 2, MaxRetries: 3}},
+		&Define{Function: "generator", Options: model.Options{NumReturns: 1, MaxRetries: 3, Generator: true}},
 		&Define{
-			Function: "fixed", Options: raygo.Options{NumReturns: 2, MaxRetries: 3, Generator: true, FixedYields: true},
+			Function: "fixed", Options: model.Options{NumReturns: 2, MaxRetries: 3, Generator: true, FixedYields: true},
 		},
 	}
 }
@@ -98,13 +98,13 @@ func (s script) do(e Entry, want string) {
 		s.t.Fatal(err)
 	}
 }
-func (s script) failed(n uint32, want raygo.Code) {
+func (s script) failed(n uint32, want model.Code) {
 	s.t.Helper()
 	if v := s.Object(result(n)).Value; v.Kind != msg.Failed || v.Code != want {
 		s.t.Fatalf("result %d is %+v, want a failure %s", n, v, want)
 	}
 }
-func submit(n uint32, class msg.ClassID, deps ...raygo.ObjectID) *Submit {
+func submit(n uint32, class msg.ClassID, deps ...model.ObjectID) *Submit {
 	return &Submit{Submit: msg.Submit{Task: taskID(n), Class: class, Proc: driver, Deps: deps}}
 }
 
@@ -114,9 +114,9 @@ func done(n uint32, peer string, award uint32, v msg.Value) *End {
 	}
 }
 
-func release(n uint32) *Release { return &Release{Proc: driver, Objects: []raygo.ObjectID{result(n)}} }
+func release(n uint32) *Release { return &Release{Proc: driver, Objects: []model.ObjectID{result(n)}} }
 
-func want(n uint32) *Want { return &Want{Proc: driver, Objects: []raygo.ObjectID{result(n)}} }
+func want(n uint32) *Want { return &Want{Proc: driver, Objects: []model.ObjectID{result(n)}} }
 
 func TestAnArgumentIsKeptUntilItsReaderEnds(t *testing.T) {
 	s := begin(t)
@@ -165,7 +165,7 @@ func TestRebuildsCountAgainstMaxRetries(t *testing.T) {
 		s.do(&PeerLost{Peer: "b"}, "")
 		s.do(want(1), then)
 	}
-	s.failed(1, raygo.CodeObjectLost)
+	s.failed(1, model.CodeObjectLost)
 }
 
 func TestMakingAFreedArgumentAgainIsNoRetry(t *testing.T) {
@@ -215,13 +215,13 @@ func TestChildrenOfAFailedAttemptAreCancelled(t *testing.T) {
 	child.Parent = taskID(1)
 	s.do(child, "ready 2")
 	s.do(&PeerLost{Peer: "b"}, "FAILED 1, FAILED 2, tell 2, retry 1")
-	s.failed(2, raygo.CodeCancelled)
+	s.failed(2, model.CodeCancelled)
 }
 
 // A log of the first rules has no end for such children, so its replay must still cancel them.
 func TestChildrenOfATaskThatRaisesGoOnUnlessTheJobHasTheFirstRules(t *testing.T) {
 	for laterRules := range uint32(Rules) {
-		for _, status := range []raygo.Status{raygo.StatusFailed, raygo.StatusRetry} {
+		for _, status := range []model.Status{model.StatusFailed, model.StatusRetry} {
 			s := begin(t)
 			s.LaterRules = laterRules
 			s.do(submit(1, plain), "ready 1")
@@ -229,7 +229,7 @@ func TestChildrenOfATaskThatRaisesGoOnUnlessTheJobHasTheFirstRules(t *testing.T)
 			child := submit(2, plain)
 			child.Parent = taskID(1)
 			s.do(child, "ready 2")
-			end := done(1, "b", 1, failure(raygo.CodeApp, "bad row"))
+			end := done(1, "b", 1, failure(model.CodeApp, "bad row"))
 			end.Status = status
 			s.Apply(end, nil)
 			if goesOn := s.Task(taskID(2)) != nil; goesOn != (laterRules > 0) {
@@ -251,7 +251,7 @@ func TestATaskThatIgnoresItsCancelLingers(t *testing.T) {
 	s.do(&Cancel{Proc: driver, Task: taskID(1), Force: true}, "stop 1 at b")
 	s.do(done(1, "b", 1, stored(result(1))), "free 1 at b, stopped")
 	s.do(cancel, "already done")
-	s.failed(1, raygo.CodeCancelled)
+	s.failed(1, model.CodeCancelled)
 }
 
 func TestAClosedStreamStopsItsProducer(t *testing.T) {
@@ -275,7 +275,7 @@ func TestWithoutLineageALostResultFails(t *testing.T) {
 	s.do(done(1, "b", 1, stored(result(1))), "FINISHED 1, tell 1")
 	s.Apply(&PeerLost{Peer: "b"}, nil)
 	s.Apply(want(1), nil)
-	s.failed(1, raygo.CodeObjectLost)
+	s.failed(1, model.CodeObjectLost)
 }
 
 func TestACancelReachesChildrenAndKnowsOfEarlierAttempts(t *testing.T) {

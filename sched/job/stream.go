@@ -5,16 +5,16 @@ import (
 	"iter"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // stream is what is known of a generator's items. It outlives its task until nobody holds it.
 type stream struct {
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Consumers are the processes that are told of each new item.
-	Consumers []raygo.ProcID
+	Consumers []model.ProcID
 
 	// Produced counts the items so far. It falls only when a fixed stream drops the items in Held.
 	Produced uint32
@@ -63,7 +63,7 @@ type stream struct {
 const maxListed = 500_000
 
 // unlimitedCredit lets a producer run to its end.
-const unlimitedCredit = raygo.StreamIndex
+const unlimitedCredit = model.StreamIndex
 
 // credit returns how many items count as taken, which limits how far the producer may run ahead. There
 // is no limit if the stream is released or fixed, or its list was asked for. Items that were asked for
@@ -111,12 +111,12 @@ func (st *stream) items(from, to uint32) iter.Seq[*Object] {
 // isToCome reports whether the producer may yet make the object with that index.
 func (st *stream) isToCome(index uint32) bool {
 	switch {
-	case index == raygo.CompletedIndex:
+	case index == model.CompletedIndex:
 		return true
 	case st.Fixed:
 		return index < uint32(st.Limit)
 	}
-	return st.Produced <= index && index < raygo.MaxYields
+	return st.Produced <= index && index < model.MaxYields
 }
 
 // expect counts a new record of an item, or of the list, that is still to come, and lets the producer
@@ -124,7 +124,7 @@ func (st *stream) isToCome(index uint32) bool {
 func (st *stream) expect(o *Object) {
 	st.Expected++
 	defer st.grant(st.credit())
-	if i := o.ID.Index(); i != raygo.CompletedIndex {
+	if i := o.ID.Index(); i != model.CompletedIndex {
 		st.Asked = max(st.Asked, i+1)
 		return
 	}
@@ -168,7 +168,7 @@ func (st *stream) publish(from string, out msg.Outcome) {
 		st.Expected--
 	}
 	o.Untaken = !st.Released && out.Index >= st.Taken
-	if list := st.item(raygo.CompletedIndex); list != nil {
+	if list := st.item(model.CompletedIndex); list != nil {
 		list.contain(o)
 	}
 	o.fill(from, out.Value, out.Nested)
@@ -177,7 +177,7 @@ func (st *stream) publish(from string, out msg.Outcome) {
 }
 
 // tell sends processes the number of items so far, and whether the stream has ended.
-func (st *stream) tell(procs ...raygo.ProcID) {
+func (st *stream) tell(procs ...model.ProcID) {
 	for _, p := range procs {
 		st.job.emit(&msg.StreamState{Proc: p, Task: st.ID, Produced: st.Produced, Ended: st.Ended, Failure: st.Failure})
 	}
@@ -189,7 +189,7 @@ func (e *StreamOpen) apply(s *State) {
 	}
 	st := s.streams[e.Task]
 	if st == nil {
-		why := failure(raygo.CodeObjectFreed, "stream %s was closed, or is of another job", e.Task)
+		why := failure(model.CodeObjectFreed, "stream %s was closed, or is of another job", e.Task)
 		s.emit(&msg.StreamState{Proc: e.Proc, Task: e.Task, Ended: true, Failure: why})
 		return
 	}
@@ -228,7 +228,7 @@ func (st *stream) letGo(n uint32) {
 }
 
 func (e *StreamClose) apply(s *State) {
-	if p, o := s.procs[e.Proc], s.Object(e.Task.Object(raygo.StreamIndex)); p != nil && o != nil {
+	if p, o := s.procs[e.Proc], s.Object(e.Task.Object(model.StreamIndex)); p != nil && o != nil {
 		p.hold(o, -p.refs.get(o.ID))
 	}
 }
@@ -255,7 +255,7 @@ func (st *stream) stopProducer() {
 		if t.Cancel == nil {
 			t.Cancel = &Cancellation{Closed: true}
 		}
-		t.cancel(raygo.Fail(raygo.CodeCancelled, "its stream was closed"), false, true)
+		t.cancel(model.Fail(model.CodeCancelled, "its stream was closed"), false, true)
 	}
 }
 
@@ -274,7 +274,7 @@ func (st *stream) end(from string, v msg.Value) {
 	for o := range st.items(st.Produced, last) {
 		s.failObject(o.ID, st.absent())
 	}
-	if o := st.item(raygo.CompletedIndex); o != nil {
+	if o := st.item(model.CompletedIndex); o != nil {
 		s.resolve(s.Owner, o.ID, st.list(), nil)
 	}
 	st.tell(st.Consumers...)
@@ -292,7 +292,7 @@ func (st *stream) settleLost() {
 		case st.Failure.Kind != msg.None: // it was there before the failure, so it stays readable
 			o.rebuild()
 		default:
-			why := failure(raygo.CodeObjectLost, "item %d was lost and not recomputed", o.ID.Index())
+			why := failure(model.CodeObjectLost, "item %d was lost and not recomputed", o.ID.Index())
 			st.job.failObject(o.ID, why)
 		}
 	}
@@ -301,8 +301,8 @@ func (st *stream) settleLost() {
 // publishHeld publishes all items of a fixed stream or none. It returns the stream's failure.
 func (st *stream) publishHeld(from string, v msg.Value) msg.Value {
 	if v.Kind == msg.None && int(st.Produced) != st.Limit {
-		v = msg.Fail(&raygo.Failure{
-			Code: raygo.CodeCountMismatch, Want: st.Limit, Got: int(st.Produced), TaskID: st.ID.String(),
+		v = msg.Fail(&model.Failure{
+			Code: model.CodeCountMismatch, Want: st.Limit, Got: int(st.Produced), TaskID: st.ID.String(),
 			Function: st.task.Class().Function,
 			Message:  "the number of items that the generator yielded does not match NumReturns",
 		})
@@ -338,13 +338,13 @@ func (st *stream) heldBytes() (n int64) {
 
 // late makes the record of the list of items, or of an item that never came, after the stream has ended.
 // It returns nil for any other index.
-func (st *stream) late(id raygo.ObjectID) *Object {
+func (st *stream) late(id model.ObjectID) *Object {
 	i := id.Index()
-	if i != raygo.CompletedIndex && (i < st.Produced || i >= raygo.StreamIndex) {
+	if i != model.CompletedIndex && (i < st.Produced || i >= model.StreamIndex) {
 		return nil
 	}
 	o := st.job.newObject(id, 0)
-	if i == raygo.CompletedIndex {
+	if i == model.CompletedIndex {
 		o.set(st.list())
 		for in := range st.items(0, st.Produced) {
 			o.contain(in)
@@ -361,8 +361,8 @@ func (st *stream) absent() msg.Value {
 	if st.Failure.Kind != msg.None {
 		return st.Failure
 	}
-	return msg.Fail(&raygo.Failure{
-		Code: raygo.CodeCountMismatch, Want: int(st.Asked), Got: int(st.Produced), TaskID: st.ID.String(),
+	return msg.Fail(&model.Failure{
+		Code: model.CodeCountMismatch, Want: int(st.Asked), Got: int(st.Produced), TaskID: st.ID.String(),
 		Message: "the stream ended before this item",
 	})
 }
@@ -373,7 +373,7 @@ func (st *stream) list() msg.Value {
 	case st.Failure.Kind != msg.None:
 		return st.Failure
 	case st.Produced > maxListed:
-		return failure(raygo.CodeApp, "the stream has %d items, and the limit for a list is %d", st.Produced, maxListed)
+		return failure(model.CodeApp, "the stream has %d items, and the limit for a list is %d", st.Produced, maxListed)
 	}
 	const array, byteString = 0x9a, 0x58 // with lengths of four bytes and of one
 	b := binary.BigEndian.AppendUint32([]byte{array}, st.Produced)

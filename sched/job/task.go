@@ -3,16 +3,16 @@ package job
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Call is what a task was submitted with, and how often it has been tried.
 type Call struct {
-	ID raygo.TaskID
+	ID model.TaskID
 
 	// Parent is the task that submitted this one. It is zero if a driver did.
-	Parent raygo.TaskID
+	Parent model.TaskID
 
 	// Args are the encoded arguments, which the core never decodes.
 	Args []byte
@@ -20,8 +20,8 @@ type Call struct {
 	// Deps are the objects whose values the function needs, so the task waits for them. Pins are
 	// the refs and streams inside the arguments, for which it does not wait. An unfinished task
 	// keeps both kinds from being freed: see Object.TaskPins.
-	Deps []raygo.ObjectID
-	Pins []raygo.ObjectID
+	Deps []model.ObjectID
+	Pins []model.ObjectID
 
 	// Created is when the task was submitted, in Unix nanoseconds.
 	Created int64
@@ -147,7 +147,7 @@ func (t *Task) Awaits() int { return int(t.waiting) }
 // HasChildren reports whether tasks that it submitted are unfinished.
 func (t *Task) HasChildren() bool { return t.child != nil }
 
-func (t *Task) options() *raygo.Options { return &t.Class().Options }
+func (t *Task) options() *model.Options { return &t.Class().Options }
 
 func (e *Submit) apply(s *State) {
 	p := s.asker(e.Proc)
@@ -181,7 +181,7 @@ func (s *State) accept(e *Submit, p *Proc) *Task {
 	t.inherit()
 	t.results().promise(t, p)
 	for _, id := range e.Streams {
-		t.Pins = append(slices.Clip(t.Pins), id.Object(raygo.StreamIndex))
+		t.Pins = append(slices.Clip(t.Pins), id.Object(model.StreamIndex))
 	}
 	t.Deps, t.Pins = s.pin(e.Deps), s.pin(t.Pins)
 	return t
@@ -193,14 +193,14 @@ func (t *Task) begin(e *Submit) {
 	case e.Refused != nil:
 		t.fail(e.Refused)
 	case len(t.Deps) < len(e.Deps):
-		t.fail(raygo.Fail(raygo.CodeObjectFreed, "an argument was released before the call was made"))
+		t.fail(model.Fail(model.CodeObjectFreed, "an argument was released before the call was made"))
 	default:
 		t.awaitArgs()
 	}
 }
 
 // knows reports whether a task or a put has that ID already.
-func (s *State) knows(id raygo.TaskID) bool {
+func (s *State) knows(id model.TaskID) bool {
 	return s.Task(id) != nil || s.objects.task(&id) != nil || s.streams[id] != nil || s.actors[id] != nil
 }
 
@@ -234,7 +234,7 @@ func (t *Task) count(n int) {
 
 // pin adds one to the TaskPins of each object. It returns the IDs of those that exist, and does not
 // change ids.
-func (s *State) pin(ids []raygo.ObjectID) []raygo.ObjectID {
+func (s *State) pin(ids []model.ObjectID) []model.ObjectID {
 	all := true
 	for _, id := range ids {
 		if o := s.refer(id); o != nil {
@@ -246,10 +246,10 @@ func (s *State) pin(ids []raygo.ObjectID) []raygo.ObjectID {
 	if all {
 		return ids
 	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id raygo.ObjectID) bool { return s.Object(id) == nil })
+	return slices.DeleteFunc(slices.Clone(ids), func(id model.ObjectID) bool { return s.Object(id) == nil })
 }
 
-func (s *State) unpin(ids []raygo.ObjectID) {
+func (s *State) unpin(ids []model.ObjectID) {
 	for _, id := range ids {
 		if o := s.Object(id); o != nil {
 			o.TaskPins--
@@ -269,7 +269,7 @@ func (t *Task) awaitArgs() {
 		o.noteReader(t)
 		switch {
 		case id.Task() == t.ID:
-			t.fail(raygo.Fail(raygo.CodeRefused, "its argument %s is its own result", id))
+			t.fail(model.Fail(model.CodeRefused, "its argument %s is its own result", id))
 			return
 		case o.Value.Kind == msg.Failed:
 			t.failWith(o.Value)
@@ -330,12 +330,12 @@ func (t *Task) Values() (vs []msg.Resolved) {
 func (t *Task) Record(r *msg.Ended, v msg.Value) {
 	r.Task, r.Parent, r.Job, r.Function = t.ID, t.Parent, t.job.ID, t.Class().Function
 	r.Attempt, r.Depth, r.Created, r.Args = t.Attempt, int(t.Depth), msg.When(t.Created), t.Args
-	r.State, r.Final, r.Rerun = raygo.Finished, t.Settled, t.Rebuilt
+	r.State, r.Final, r.Rerun = model.Finished, t.Settled, t.Rebuilt
 	if t.actor != nil {
 		r.Actor = t.actor.ID
 	}
 	if v.Kind != msg.None {
-		r.State, r.Failure = raygo.Failed, v
+		r.State, r.Failure = model.Failed, v
 	}
 	if len(t.Deps) > 0 && t.waiting == 0 {
 		r.Values = t.Values()
@@ -360,7 +360,7 @@ func (t *Task) recordEnd(v msg.Value, final bool) {
 func (e *Abort) apply(s *State) {
 	switch t := s.Task(e.Task); {
 	case t == nil:
-	case t.IsOnTrial() && t.actor.Death == nil && e.Why.Code != raygo.CodeActorDied:
+	case t.IsOnTrial() && t.actor.Death == nil && e.Why.Code != model.CodeActorDied:
 		t.actor.abortTrial(&e.Why)
 	default:
 		t.stop(false)
@@ -369,14 +369,14 @@ func (e *Abort) apply(s *State) {
 }
 
 // fail settles the task with a failure that is not the program's own.
-func (t *Task) fail(why *raygo.Failure) {
+func (t *Task) fail(why *model.Failure) {
 	f := t.attribute(why)
 	f.Peer = t.job.Owner
 	t.failWith(msg.Fail(f))
 }
 
 // attribute returns a copy of a failure with the task's ID, function and attempt filled in.
-func (t *Task) attribute(why *raygo.Failure) *raygo.Failure {
+func (t *Task) attribute(why *model.Failure) *model.Failure {
 	f := *why
 	f.TaskID, f.Function, f.Attempt = t.ID.String(), t.Class().Function, int(t.Attempt)
 	return &f
@@ -402,7 +402,7 @@ func (t *Task) endInFailure(v msg.Value, fate childrenFate) {
 	t.countEnd(&t.job.Failed)
 	t.results().fail(t, v)
 	if t.child != nil && fate == cancelChildren && (t.Cancel == nil || !t.Cancel.Alone) {
-		t.abandonChildren(raygo.Fail(raygo.CodeCancelled, "its parent %s failed", t.Class().Function))
+		t.abandonChildren(model.Fail(model.CodeCancelled, "its parent %s failed", t.Class().Function))
 	}
 	t.leaveTree()
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -27,7 +27,7 @@ type Upgrade struct {
 	Args   []byte
 
 	// Waiters are the results of the requests for this upgrade. They get their value when it ends.
-	Waiters []raygo.ObjectID
+	Waiters []model.ObjectID
 }
 
 // Upgraded is the result that says that an actor has new code. It comes before the answers that say so.
@@ -47,7 +47,7 @@ func (s *State) upgrade(e *Submit, from *Proc) {
 		return
 	}
 	if a.Upgrade != nil && !bytes.Equal(s.class(a.Upgrade.Number).Def, to.Def) {
-		a.abandonUpgrade(failure(raygo.CodeCancelled, "a later upgrade has replaced this one"))
+		a.abandonUpgrade(failure(model.CodeCancelled, "a later upgrade has replaced this one"))
 	}
 	if a.Upgrade == nil && bytes.Equal(a.Class().Def, to.Def) { // The request may be a repeated one.
 		s.answer(e, from, raw(nil))
@@ -61,19 +61,19 @@ func (s *State) upgrade(e *Submit, from *Proc) {
 }
 
 // refusesUpgrade says why the actor, which may be nil, cannot move to a class. It returns nil if it can.
-func (a *Actor) refusesUpgrade(e *Submit, to *Class) *raygo.Failure {
+func (a *Actor) refusesUpgrade(e *Submit, to *Class) *model.Failure {
 	switch o := to.Options.Actor; {
 	case a == nil:
 		return forgotten(*e.Upgrades)
 	case a.Death != nil:
 		return a.Death
 	case !a.Options().Checkpoint:
-		return raygo.Fail(raygo.CodeRefused, "%s has no checkpoints, so new code would have no state to start "+
+		return model.Fail(model.CodeRefused, "%s has no checkpoints, so new code would have no state to start "+
 			"from: kill it, and create it again with checkpoints", a)
 	case !o.Checkpoint || o.KeepAlive != a.Options().KeepAlive || a.name() != actorName{o.Namespace, o.Name}:
-		return raygo.Fail(raygo.CodeRefused, "an upgrade cannot change the options of %s", a)
+		return model.Fail(model.CodeRefused, "an upgrade cannot change the options of %s", a)
 	case a.Upgrade != nil && a.Upgrade.countWaiters(a.job) >= maxUpgradeWaiters:
-		return raygo.Fail(raygo.CodeQueueFull, "%d requests wait for an upgrade of %s, which is the limit",
+		return model.Fail(model.CodeQueueFull, "%d requests wait for an upgrade of %s, which is the limit",
 			maxUpgradeWaiters, a)
 	}
 	return e.Refused
@@ -81,7 +81,7 @@ func (a *Actor) refusesUpgrade(e *Submit, to *Class) *raygo.Failure {
 
 // countWaiters forgets the requests whose processes have gone, and counts the others.
 func (u *Upgrade) countWaiters(s *State) int {
-	u.Waiters = slices.DeleteFunc(u.Waiters, func(id raygo.ObjectID) bool { return s.Object(id) == nil })
+	u.Waiters = slices.DeleteFunc(u.Waiters, func(id model.ObjectID) bool { return s.Object(id) == nil })
 	return len(u.Waiters)
 }
 
@@ -121,7 +121,7 @@ func (a *Actor) RetireRequest() *Credit {
 	if a.Upgrade == nil || !a.Alive() {
 		return nil
 	}
-	return &Credit{a.creation.At, msg.CreditTask{Task: a.ID, N: raygo.AskLastCheckpoint}}
+	return &Credit{a.creation.At, msg.CreditTask{Task: a.ID, N: model.AskLastCheckpoint}}
 }
 
 func (a *Actor) askToRetire() {
@@ -149,11 +149,11 @@ func (a *Actor) chooseCode() (changed bool) {
 // trialEnded handles the end of an incarnation that was on trial. That uses up no restart.
 func (a *Actor) trialEnded(e *End) {
 	t := a.creation
-	why := failure(raygo.CodeWorkerCrashed, "its process has ended")
+	why := failure(model.CodeWorkerCrashed, "its process has ended")
 	switch {
 	case a.Dying:
 		why = msg.Fail(a.Crash)
-	case e.Status == raygo.StatusNotStarted || e.Status == raygo.StatusCancelled || len(e.Missing) > 0:
+	case e.Status == model.StatusNotStarted || e.Status == model.StatusCancelled || len(e.Missing) > 0:
 		t.reported(e)
 		return
 	case len(e.Outcomes) > 0 && e.Outcomes[0].Value.Kind == msg.Failed:
@@ -162,7 +162,7 @@ func (a *Actor) trialEnded(e *End) {
 		why = msg.Fail(e.Failure)
 	}
 	wasAbandoned := a.Retired
-	peerWasLost := why.Failure != nil && why.Failure.Code == raygo.CodePeerDied
+	peerWasLost := why.Failure != nil && why.Failure.Code == model.CodePeerDied
 	if !wasAbandoned && !peerWasLost {
 		a.failUpgrade(why)
 	}
@@ -171,7 +171,7 @@ func (a *Actor) trialEnded(e *End) {
 }
 
 // abortTrial handles an Abort of a creation task on trial that no peer can run. The actor does not die of that.
-func (a *Actor) abortTrial(why *raygo.Failure) {
+func (a *Actor) abortTrial(why *model.Failure) {
 	a.abandonUpgrade(msg.Fail(why))
 	if a.chooseCode() {
 		a.job.emit(Retry{Task: a.creation})
@@ -187,7 +187,7 @@ func (a *Actor) completeUpgrade() {
 
 // failUpgrade ends the upgrade without a change. If the cause comes from a worker, it is the answer's Inner.
 func (a *Actor) failUpgrade(cause msg.Value) {
-	f := raygo.Fail(raygo.CodeRefused, "%s was not upgraded, and keeps its state", a)
+	f := model.Fail(model.CodeRefused, "%s was not upgraded, and keeps its state", a)
 	f.Inner = encoded(cause)
 	if cause.Failure != nil {
 		f.Message += ": " + cause.Failure.Message
@@ -206,8 +206,8 @@ func (a *Actor) endUpgrade(answer msg.Value) {
 	a.Upgrade = nil
 }
 
-// classOfActor answers raygo.OpActorClass.
-func (s *State) classOfActor(id raygo.TaskID) msg.Value {
+// classOfActor answers model.OpActorClass.
+func (s *State) classOfActor(id model.TaskID) msg.Value {
 	switch a := s.actors[id]; {
 	case a == nil:
 		return msg.Fail(forgotten(id))

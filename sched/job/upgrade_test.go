@@ -5,28 +5,28 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // upgradedCounter is a savedCounter with three more classes. The worker of brokenCode cannot load the state.
 type upgradedCounter struct {
 	*savedCounter
-	requests map[raygo.TaskID]uint32 // the class that each asks for
+	requests map[model.TaskID]uint32 // the class that each asks for
 }
 
 const firstNewCode, brokenCode = 3, 5
 
 func newUpgradedCounter(t *testing.T) *upgradedCounter {
-	c := &upgradedCounter{newSavedCounter(t), map[raygo.TaskID]uint32{}}
+	c := &upgradedCounter{newSavedCounter(t), map[model.TaskID]uint32{}}
 	for n := range byte(3) {
-		options := raygo.Options{NumReturns: 1, MaxRetries: -1, Actor: &raygo.ActorOptions{Checkpoint: true}}
+		options := model.Options{NumReturns: 1, MaxRetries: -1, Actor: &model.ActorOptions{Checkpoint: true}}
 		c.do(&Define{Options: options, Def: []byte{n}})
 	}
 	return c
 }
 
-func (c *upgradedCounter) upgrade(class uint32) raygo.ObjectID {
+func (c *upgradedCounter) upgrade(class uint32) model.ObjectID {
 	id := c.newID()
 	c.requests[id] = class
 	c.do(&Submit{Submit: msg.Submit{Task: id, Class: msg.ClassID(class), Proc: 1}, Upgrades: &c.actor})
@@ -37,22 +37,22 @@ func (c *upgradedCounter) upgrade(class uint32) raygo.ObjectID {
 func (c *upgradedCounter) step() {
 	a := c.s.Actor(c.actor)
 	t := a.Creation()
-	end := func(status raygo.Status, outcomes ...msg.Outcome) {
+	end := func(status model.Status, outcomes ...msg.Outcome) {
 		result := msg.TaskResult{Task: t.ID, Award: t.Award, Status: status, Outcomes: outcomes}
 		c.do(&End{Peer: "worker", TaskResult: result})
 	}
 	switch {
 	case a.Dying:
-		end(raygo.StatusCancelled)
+		end(model.StatusCancelled)
 	case t.At == "" && t.IsOnTrial():
 		c.do(&Give{Task: c.actor, Peer: "worker"})
 	case t.IsOnTrial() && t.Number == brokenCode:
-		end(raygo.StatusFailed, msg.Outcome{Value: msg.Value{Kind: msg.Failed, Code: raygo.CodeApp}})
+		end(model.StatusFailed, msg.Outcome{Value: msg.Value{Kind: msg.Failed, Code: model.CodeApp}})
 	case t.IsOnTrial():
 		c.count = a.Checkpoint.Value.Bytes[0]
 		c.do(&Yield{Peer: "worker", Yielded: msg.Yielded{Task: c.actor, Award: t.Award}})
 	case a.RetireRequest() != nil:
-		last := msg.Outcome{Index: raygo.LastCheckpointIndex, Value: raw([]byte{c.count})}
+		last := msg.Outcome{Index: model.LastCheckpointIndex, Value: raw([]byte{c.count})}
 		c.do(&Yield{Peer: "worker", Yielded: msg.Yielded{Task: c.actor, Award: t.Award, Outcome: last}})
 	default:
 		c.work(false)
@@ -72,7 +72,7 @@ func TestEachCallCountsOnceWhateverBecomesOfUpgrades(t *testing.T) {
 		lose := func() { c.do(&PeerLost{Peer: "worker"}) }
 		abort := func() {
 			if c.s.Task(c.actor).IsOnTrial() {
-				c.do(&Abort{Task: c.actor, Why: *raygo.Fail(raygo.CodeUnschedulable, "no peer fits")})
+				c.do(&Abort{Task: c.actor, Why: *model.Fail(model.CodeUnschedulable, "no peer fits")})
 			}
 		}
 		steps := []func(){c.call, c.call, c.step, c.step, c.step, c.step, c.step, upgrade, lose, abort, c.changeOwner}
@@ -107,7 +107,7 @@ func TestAnUpgradeOutlastsItsPeerAndItsOwner(t *testing.T) {
 	c.changeOwner()
 	repeated := c.upgrade(firstNewCode)
 	c.finish()
-	for _, id := range []raygo.ObjectID{answer, repeated, c.upgrade(firstNewCode)} {
+	for _, id := range []model.ObjectID{answer, repeated, c.upgrade(firstNewCode)} {
 		if v := c.s.Object(id).Value; v.Kind != msg.Inline {
 			t.Errorf("the upgrade gives %+v", v)
 		}

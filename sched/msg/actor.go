@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // The states of an actor. The names are those of Ray's state API.
@@ -17,11 +17,11 @@ const (
 
 // Actor describes an actor, as the owner of its job knows it.
 type Actor struct {
-	ID                     raygo.TaskID
+	ID                     model.TaskID
 	Class, Name, Namespace string
 	KeepAlive              bool
 	// Options are those of its constructor. They are shared, and must not be changed.
-	Options *raygo.Options
+	Options *model.Options
 	Created time.Time
 
 	State string
@@ -30,7 +30,7 @@ type Actor struct {
 	Reason string
 
 	// Death is the cause of its death. It is nil unless State is ActorDead.
-	Death *raygo.Failure
+	Death *model.Failure
 
 	// Peer, PID and Repr describe its latest incarnation. Repr is what the actor calls itself in
 	// lists.

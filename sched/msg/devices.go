@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // DevicesVariable in the Env of a class has a DeviceChoice, which the caller's peer has made from the class's other
@@ -37,9 +37,9 @@ func (c DeviceChoice) Of(resource string) []string {
 }
 
 // Most is how much of a resource the choice leaves on any one peer.
-func (c DeviceChoice) Most(resource string) raygo.Quantity {
+func (c DeviceChoice) Most(resource string) model.Quantity {
 	if names := c.Of(resource); names != nil {
-		return raygo.Quantity(len(names)) * raygo.Unit
+		return model.Quantity(len(names)) * model.Unit
 	}
 	return math.MaxInt64
 }

@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -16,7 +16,7 @@ const DirectoryVersion = 1
 const MaxDirectoryValue = 4 << 20
 
 // DirectoryJob stands for the directory where its log is recovered as a job's is. No job has this ID.
-var DirectoryJob = raygo.JobID{}
+var DirectoryJob = model.JobID{}
 
 // KeyKind keeps the names of actors, the names of placement groups and the keys of values apart.
 type KeyKind uint8
@@ -62,7 +62,7 @@ type DirectoryRequest struct {
 	Op  DirectoryOp `cbor:"2,keyasint"`
 	Key Key         `cbor:"3,keyasint"`
 	// Job is the job that claims the name. Only ClaimName sets it.
-	Job raygo.JobID `cbor:"4,keyasint,omitempty"`
+	Job model.JobID `cbor:"4,keyasint,omitempty"`
 	// Peers are the owner of that job and the peers that keep its log.
 	Peers []string `cbor:"5,keyasint,omitempty"`
 	Value []byte   `cbor:"6,keyasint,omitempty"`
@@ -77,7 +77,7 @@ type DirectoryAnswer struct {
 	Count   int            `cbor:"4,keyasint,omitempty"`
 	Value   []byte         `cbor:"5,keyasint,omitempty"`
 	List    []string       `cbor:"6,keyasint,omitempty"`
-	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"7,keyasint,omitempty"`
 
 	// Waits is set in place of an answer, between peers only. It says what the request waits for.
 	Waits string `cbor:"8,keyasint,omitempty"`
@@ -85,7 +85,7 @@ type DirectoryAnswer struct {
 
 // NameHolder is the living actor or the placement group that has a name.
 type NameHolder struct {
-	ID        raygo.TaskID `cbor:"1,keyasint"`
+	ID        model.TaskID `cbor:"1,keyasint"`
 	Unordered bool         `cbor:"2,keyasint,omitempty"`
 	Meta      []byte       `cbor:"3,keyasint,omitempty"`
 }
@@ -98,7 +98,7 @@ type DirectoryCancel struct{ ID uint64 }
 type NameCheck struct {
 	Round uint64      `cbor:"1,keyasint"`
 	Key   Key         `cbor:"2,keyasint"`
-	Job   raygo.JobID `cbor:"3,keyasint"`
+	Job   model.JobID `cbor:"3,keyasint"`
 }
 
 // NameChecked answers a NameCheck with what one peer knows of the job and the name.
@@ -126,13 +126,13 @@ type NameReport struct {
 
 	// Logs are jobs whose logs the sender keeps. Such a job may have names that the sender does not know of yet,
 	// because it applies an entry only when it hears that it is committed.
-	Logs []raygo.JobID `cbor:"3,keyasint,omitempty"`
+	Logs []model.JobID `cbor:"3,keyasint,omitempty"`
 }
 
 // ReportedName says that an actor or a placement group has a name, or had it until now.
 type ReportedName struct {
 	Key    Key          `cbor:"1,keyasint"`
-	Holder raygo.TaskID `cbor:"2,keyasint"`
+	Holder model.TaskID `cbor:"2,keyasint"`
 	Ended  bool         `cbor:"3,keyasint,omitempty"`
 }
 
@@ -144,7 +144,7 @@ type NameLost struct {
 	Name ReportedName `cbor:"1,keyasint"`
 
 	// To is the actor or group that has the name now, and Fence is the fencing number of its claim.
-	To    raygo.TaskID `cbor:"2,keyasint"`
+	To    model.TaskID `cbor:"2,keyasint"`
 	Fence uint64       `cbor:"3,keyasint"`
 }
 

@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Effect is something that the core wants its caller to do. Carrying it out must not block.
@@ -13,7 +13,7 @@ type Effect interface{ effect() }
 // WorkerFailed, later WorkerGone.
 type StartWorker struct {
 	Worker WorkerID
-	Job    raygo.JobID
+	Job    model.JobID
 	Env    map[string]string
 	GPUs   []string
 	// Accelerators has the IDs of its other devices, by resource.
@@ -33,7 +33,7 @@ type StopWorker struct {
 // Execute hands a task to a worker. Most of its fields are copied from the task's [Assigned].
 type Execute struct {
 	Worker  WorkerID
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Attempt uint32
 	Award   uint32
 	Class   ClassID
@@ -47,16 +47,16 @@ type Execute struct {
 // Fetch brings the bytes of stored objects here and pins them; the answer is
 // ArgsReady or ArgsFailed.
 type Fetch struct {
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Award   uint32
-	Objects []raygo.ObjectID
+	Objects []model.ObjectID
 	// Sources say where to find those of the Objects whose bytes may not be on this peer.
 	Sources []Source
 }
 
 // Prefetch says that a task which waits for a slot will need these objects. It may be ignored.
 type Prefetch struct {
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Sources []Source
 	// Awaited asks for Copied or Evicted about each object, also if it was not fetched.
 	Awaited bool
@@ -64,9 +64,9 @@ type Prefetch struct {
 
 // Unpin releases the objects of a Fetch, whether or not that has been answered.
 type Unpin struct {
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Award   uint32
-	Objects []raygo.ObjectID
+	Objects []model.ObjectID
 }
 
 // Resume gives a blocked task its CPU back.
@@ -80,26 +80,26 @@ type Stop OnWorker
 
 // Notify tells a process that an object is ready.
 type Notify struct {
-	Proc   raygo.ProcID   `cbor:"1,keyasint"`
-	Object raygo.ObjectID `cbor:"2,keyasint"`
+	Proc   model.ProcID   `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"2,keyasint"`
 	Value  Value          `cbor:"3,keyasint,omitempty"`
 	// Wanted says that this answers a Want of the process, whose mode is in Mode. Otherwise the
 	// process is told without having asked, as the submitter of a task is.
 	Wanted bool           `cbor:"4,keyasint,omitempty"`
-	Mode   raygo.WantMode `cbor:"5,keyasint,omitempty"`
+	Mode   model.WantMode `cbor:"5,keyasint,omitempty"`
 	// Source says where to fetch a stored value. It is nil if the bytes are certain to be at the
 	// process's peer.
 	Source *Source `cbor:"6,keyasint,omitempty"`
 
 	// Nested lists the refs inside the value. It is set only in a job that has actors.
-	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"`
+	Nested []model.ObjectID `cbor:"7,keyasint,omitempty"`
 }
 
 // StreamState tells a consumer how many items a generator has produced, and whether it has ended.
 // Failure is set if it has ended with one.
 type StreamState struct {
-	Proc     raygo.ProcID `cbor:"1,keyasint"`
-	Task     raygo.TaskID `cbor:"2,keyasint"`
+	Proc     model.ProcID `cbor:"1,keyasint"`
+	Task     model.TaskID `cbor:"2,keyasint"`
 	Produced uint32       `cbor:"3,keyasint,omitempty"`
 	Ended    bool         `cbor:"4,keyasint,omitempty"`
 	Failure  Value        `cbor:"5,keyasint,omitempty"`
@@ -108,29 +108,29 @@ type StreamState struct {
 // Credit tells a generator's worker how many items were taken.
 type Credit struct {
 	Worker WorkerID
-	Task   raygo.TaskID
+	Task   model.TaskID
 	N      uint32
 }
 
 // Cancelled answers a Cancel.
 type Cancelled struct {
-	Proc    raygo.ProcID        `cbor:"1,keyasint"`
+	Proc    model.ProcID        `cbor:"1,keyasint"`
 	Request uint32              `cbor:"2,keyasint,omitempty"`
-	Outcome raygo.CancelOutcome `cbor:"3,keyasint,omitempty"`
+	Outcome model.CancelOutcome `cbor:"3,keyasint,omitempty"`
 }
 
 // Limits is how a job's owner slows a process down. It holds until the next Limits.
 type Limits struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
 	// Halt forbids the process to submit tasks.
 	Halt bool `cbor:"2,keyasint,omitempty"`
 	// Inline is the size in bytes above which values should go to the object store. 0 stands for
-	// raygo.InlineLimit.
+	// model.InlineLimit.
 	Inline uint32 `cbor:"3,keyasint,omitempty"`
 
 	// Full lists the actors that the process must not call, because they have as many of its
 	// unfinished calls as they may.
-	Full []raygo.TaskID `cbor:"4,keyasint,omitempty"`
+	Full []model.TaskID `cbor:"4,keyasint,omitempty"`
 
 	// Publish is for the process's peer, which is to keep none of its new calls and puts private. The owner has no room
 	// for their values, and could not refuse them later.
@@ -138,15 +138,15 @@ type Limits struct {
 }
 
 // Delete frees the bytes of a stored object in this peer's store.
-type Delete struct{ Object raygo.ObjectID }
+type Delete struct{ Object model.ObjectID }
 
 // Ended is the record of an attempt that is over.
 type Ended struct {
-	Task   raygo.TaskID
-	Parent raygo.TaskID
+	Task   model.TaskID
+	Parent model.TaskID
 	// Actor is the actor that the task creates or calls. It is zero for other tasks.
-	Actor    raygo.TaskID
-	Job      raygo.JobID
+	Actor    model.TaskID
+	Job      model.JobID
 	Function string
 	Class    ClassID
 	Attempt  uint32
@@ -155,7 +155,7 @@ type Ended struct {
 	Worker   WorkerID
 	// Peer is the peer that had the attempt. It is empty if that was this peer, or if none had it.
 	Peer    string
-	State   raygo.TaskState
+	State   model.TaskState
 	Failure Value
 	Created time.Time
 	Started time.Time
@@ -171,13 +171,13 @@ type Ended struct {
 	Args   []byte
 	Values []Resolved
 	// Needs is set, instead of Class, for a private call of another peer: see [Sample].
-	Needs *raygo.Options
+	Needs *model.Options
 }
 
 // JobDone says that nothing of a job is left at this peer: it has ended here, and its last worker
 // is gone.
 type JobDone struct {
-	Job raygo.JobID
+	Job model.JobID
 	// Finished and Failed count the job's tasks.
 	Finished, Failed int
 	// Stopped counts those of the failed tasks that were still unfinished when the job ended.
@@ -198,7 +198,7 @@ type Send struct {
 // JobOpened says that tasks of another peer's job will run here; JobDone ends
 // it.
 type JobOpened struct {
-	Job   raygo.JobID
+	Job   model.JobID
 	Owner string
 	Info  []byte
 }
@@ -207,7 +207,7 @@ type JobOpened struct {
 // for it.
 type ClassKnown struct {
 	Class ClassID
-	Job   raygo.JobID
+	Job   model.JobID
 	Def   []byte
 }
 
@@ -216,7 +216,7 @@ type CopyHere struct{ Source Source }
 
 // Warn is a warning about a job, to be shown to its driver and written to the peer's log.
 type Warn struct {
-	Job  raygo.JobID
+	Job  model.JobID
 	Text string
 	// Hint says that Text is advice on how the program is written, and not about a fault.
 	Hint bool
@@ -226,7 +226,7 @@ type Warn struct {
 // kill.
 type OOMKill struct {
 	Worker   WorkerID
-	Task     raygo.TaskID
+	Task     model.TaskID
 	Function string
 	Reason   string
 }

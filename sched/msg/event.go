@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // ClassID names a class on this peer.
@@ -18,8 +18,8 @@ type Event interface{ event() }
 // JobStarted says that a driver attached with a job of its own. Info is what
 // other peers are told of it.
 type JobStarted struct {
-	Job      raygo.JobID
-	Driver   raygo.ProcID
+	Job      model.JobID
+	Driver   model.ProcID
 	Detached bool
 	// Expire is how long a detached job is kept while nobody uses it. 0 means for ever.
 	Expire time.Duration
@@ -30,54 +30,54 @@ type JobStarted struct {
 
 // JobAttached says that another driver goes on with a detached job.
 type JobAttached struct {
-	Job    raygo.JobID
-	Driver raygo.ProcID
+	Job    model.JobID
+	Driver model.ProcID
 }
 
 // JobEnded ends a job: its driver is gone, or somebody cancelled it.
 type JobEnded struct {
-	Job    raygo.JobID
+	Job    model.JobID
 	Reason string
 	// Force says that the job's tasks get no time to clean up.
 	Force bool
 }
 
 // ProcGone says that a driver's connection ended. Workers end by WorkerGone.
-type ProcGone struct{ Proc raygo.ProcID }
+type ProcGone struct{ Proc model.ProcID }
 
 // ClassDefined makes a class known.
 type ClassDefined ClassOf
 
 // Submit asks the owner of a job to run a task. The process has chosen the task's ID itself.
 type Submit struct {
-	Task   raygo.TaskID `cbor:"1,keyasint"`
+	Task   model.TaskID `cbor:"1,keyasint"`
 	Class  ClassID      `cbor:"2,keyasint,omitempty"`
-	Proc   raygo.ProcID `cbor:"3,keyasint"`
-	Parent raygo.TaskID `cbor:"4,keyasint,omitempty"`
+	Proc   model.ProcID `cbor:"3,keyasint"`
+	Parent model.TaskID `cbor:"4,keyasint,omitempty"`
 	// Args is the encoded argument section. The core passes it on without reading it.
 	Args []byte `cbor:"5,keyasint,omitempty"`
 	// Deps are the objects whose values the function needs. The task is not ready until all have
 	// one.
-	Deps []raygo.ObjectID `cbor:"6,keyasint,omitempty"`
+	Deps []model.ObjectID `cbor:"6,keyasint,omitempty"`
 	// Nested are the refs inside the arguments. The task keeps them alive, and does not wait for
 	// them.
-	Nested []raygo.ObjectID `cbor:"7,keyasint,omitempty"`
+	Nested []model.ObjectID `cbor:"7,keyasint,omitempty"`
 	// Streams are the generators whose streams are passed as arguments.
-	Streams []raygo.TaskID `cbor:"8,keyasint,omitempty"`
+	Streams []model.TaskID `cbor:"8,keyasint,omitempty"`
 
 	// The process's peer sets the rest. Published is nil unless the call has been private.
 	Detour    Detour     `cbor:"9,keyasint,omitempty" joblog:"-"`
 	Published *Published `cbor:"10,keyasint,omitempty" joblog:"-"`
 	// Host is the actor that runs Parent, if that is a direct call of which the owner may not know.
-	Host *raygo.TaskID `cbor:"11,keyasint,omitempty" joblog:"-"`
+	Host *model.TaskID `cbor:"11,keyasint,omitempty" joblog:"-"`
 }
 
 // Put is a value that a process stored.
 type Put struct {
-	Object raygo.ObjectID   `cbor:"1,keyasint"`
-	Proc   raygo.ProcID     `cbor:"2,keyasint"`
+	Object model.ObjectID   `cbor:"1,keyasint"`
+	Proc   model.ProcID     `cbor:"2,keyasint"`
 	Value  Value            `cbor:"3,keyasint,omitempty"`
-	Nested []raygo.ObjectID `cbor:"4,keyasint,omitempty"`
+	Nested []model.ObjectID `cbor:"4,keyasint,omitempty"`
 
 	// WasPrivate says that the process's peer publishes the object, which may be any result of a call. Stream goes
 	// with the handle of a stream that has ended.
@@ -87,12 +87,12 @@ type Put struct {
 
 // Want asks to be told when objects are ready.
 type Want struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
 
 	// Mode says what counts as ready. The core only repeats it in each Notify.
-	Mode raygo.WantMode `cbor:"2,keyasint,omitempty"`
+	Mode model.WantMode `cbor:"2,keyasint,omitempty"`
 
-	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
+	Objects []model.ObjectID `cbor:"3,keyasint,omitempty"`
 
 	// Results goes with WantSafe. It describes values that the attempt with that Award has yet to report. Objects
 	// then has only the first of them, and its answer holds for all.
@@ -103,8 +103,8 @@ type Want struct {
 // Borrow adds one hold of a process on each of the objects. An object is not freed while it is
 // held. Each hold needs a Release of its own.
 type Borrow struct {
-	Proc    raygo.ProcID     `cbor:"1,keyasint"`
-	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
+	Proc    model.ProcID     `cbor:"1,keyasint"`
+	Objects []model.ObjectID `cbor:"2,keyasint,omitempty"`
 	// ForJob makes a detached job itself the holder, so that the objects outlast the process. The
 	// job holds an object once, however often it is asked to.
 	ForJob bool `cbor:"3,keyasint,omitempty"`
@@ -118,8 +118,8 @@ type Borrow struct {
 
 // Release takes holds of a process away.
 type Release struct {
-	Proc    raygo.ProcID     `cbor:"1,keyasint"`
-	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
+	Proc    model.ProcID     `cbor:"1,keyasint"`
+	Objects []model.ObjectID `cbor:"2,keyasint,omitempty"`
 	// ForJob releases the job's own hold instead of the process's. See [Borrow].
 	ForJob bool `cbor:"3,keyasint,omitempty"`
 }
@@ -127,9 +127,9 @@ type Release struct {
 // Result is a worker's report that an attempt has ended.
 type Result struct {
 	Worker WorkerID
-	Task   raygo.TaskID
+	Task   model.TaskID
 	Award  uint32
-	Status raygo.Status
+	Status model.Status
 	// Run is how long the attempt ran, as the worker has measured it, or 0.
 	Run time.Duration
 	// Items is how many items a generator has yielded in all.
@@ -138,7 +138,7 @@ type Result struct {
 
 	// Refusal is set if the attempt failed for want of something that other machines may have. Its
 	// code is CodeSetup, since the function has not begun.
-	Refusal *raygo.Failure
+	Refusal *model.Failure
 }
 
 // Results are results that one worker sent in a row. The core schedules once for all of them, and an
@@ -151,7 +151,7 @@ type Submits struct{ List []Submit }
 // Yield is a worker's report of an item of a generator, or of an actor's checkpoint.
 type Yield struct {
 	Worker  WorkerID
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Award   uint32
 	Outcome Outcome
 	// Digest and Lenient are as in [Yielded].
@@ -173,7 +173,7 @@ type Printed struct{ Worker WorkerID }
 // OnWorker names one attempt of a task at a worker.
 type OnWorker struct {
 	Worker WorkerID
-	Task   raygo.TaskID
+	Task   model.TaskID
 	Award  uint32
 }
 
@@ -181,7 +181,7 @@ type OnWorker struct {
 // If none of the flags is set, it is listed as waiting in a Get.
 type Blocked struct {
 	Worker WorkerID
-	Task   raygo.TaskID
+	Task   model.TaskID
 	Award  uint32
 	// InWait says that it waits for some of several objects, as Wait does.
 	InWait bool
@@ -205,7 +205,7 @@ type Returned struct {
 
 // Mark names one attempt of a task, by the award under which the owner placed it.
 type Mark struct {
-	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Task  model.TaskID `cbor:"1,keyasint"`
 	Award uint32       `cbor:"2,keyasint"`
 }
 
@@ -213,8 +213,8 @@ type Mark struct {
 // Cancelled.
 type Cancel struct {
 	Request   uint32       `cbor:"1,keyasint,omitempty"`
-	Proc      raygo.ProcID `cbor:"2,keyasint"`
-	Task      raygo.TaskID `cbor:"3,keyasint"`
+	Proc      model.ProcID `cbor:"2,keyasint"`
+	Task      model.TaskID `cbor:"3,keyasint"`
 	Force     bool         `cbor:"4,keyasint,omitempty"`
 	Recursive bool         `cbor:"5,keyasint,omitempty"`
 
@@ -222,11 +222,11 @@ type Cancel struct {
 	// Why is then the reason, and there is no answer. If the IDs of those calls do not have Proc in
 	// them, Task is an ID that begins as they do.
 	Calls []Span         `cbor:"6,keyasint,omitempty"`
-	Why   *raygo.Failure `cbor:"7,keyasint,omitempty"`
+	Why   *model.Failure `cbor:"7,keyasint,omitempty"`
 
 	// IfWaiting names a task to cancel only if it has not been given to an executor yet. Task is then the ID of no
 	// task. So the answer is AlreadyDone if it is too late, and from an owner that does not know this field.
-	IfWaiting *raygo.TaskID `cbor:"8,keyasint,omitempty" joblog:"-"`
+	IfWaiting *model.TaskID `cbor:"8,keyasint,omitempty" joblog:"-"`
 }
 
 // Span is a range of the sequence numbers of one process's calls. It includes From and excludes To.
@@ -237,27 +237,27 @@ type Span struct {
 
 // StreamOpen subscribes a process to a stream.
 type StreamOpen struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
-	Task raygo.TaskID `cbor:"2,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
+	Task model.TaskID `cbor:"2,keyasint"`
 }
 
 // StreamTaken says that a consumer has taken the items below N.
 type StreamTaken struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
-	Task raygo.TaskID `cbor:"2,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
+	Task model.TaskID `cbor:"2,keyasint"`
 	N    uint32       `cbor:"3,keyasint,omitempty"`
 }
 
 // StreamClose stops a producer and frees what was not consumed.
 type StreamClose struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
-	Task raygo.TaskID `cbor:"2,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
+	Task model.TaskID `cbor:"2,keyasint"`
 }
 
 // WorkerStarted says that a worker registered.
 type WorkerStarted struct {
 	Worker WorkerID
-	Proc   raygo.ProcID
+	Proc   model.ProcID
 	PID    int
 }
 
@@ -308,20 +308,20 @@ type ArgsWait Mark
 
 // ArgsFailed answers a Fetch: the task's stored arguments cannot be brought here now.
 type ArgsFailed struct {
-	Task    raygo.TaskID
+	Task    model.TaskID
 	Award   uint32
-	Failure *raygo.Failure
+	Failure *model.Failure
 	// Missing and Denied are parallel lists: peer Denied[i] has said that it does not have object
 	// Missing[i]. That may be this peer. An object that was not found, and that no peer has denied,
 	// is listed once with an empty peer.
-	Missing []raygo.ObjectID
+	Missing []model.ObjectID
 	Denied  []string
 }
 
 // ObjectLost says that the bytes of a stored object are gone.
 type ObjectLost struct {
-	Object  raygo.ObjectID
-	Failure *raygo.Failure
+	Object  model.ObjectID
+	Failure *model.Failure
 }
 
 // PeerUp says that a peer can be reached, or that what is known of it changed.
@@ -333,7 +333,7 @@ type PeerUp struct {
 	// Tag is the upper half of the IDs of the processes at that peer.
 	Tag uint32
 	// Totals are the resources that the peer offers. The map is nil for a client.
-	Totals   map[string]raygo.Quantity
+	Totals   map[string]model.Quantity
 	Labels   map[string]string
 	Platform string
 	Tier     string
@@ -381,7 +381,7 @@ type PeerDead struct {
 // JobShown asks this peer to make a job of its own known to a peer, so that a program there can attach to
 // it or call its actors. The job must be detached, or have actors.
 type JobShown struct {
-	Job  raygo.JobID
+	Job  model.JobID
 	Peer string
 }
 
@@ -400,20 +400,20 @@ type Received struct {
 }
 
 // ProgramHere says that a job's program can be started on this peer.
-type ProgramHere struct{ Job raygo.JobID }
+type ProgramHere struct{ Job model.JobID }
 
 // StoreUsed says how full the object store is, 0 to 1.
 type StoreUsed struct{ Used float64 }
 
 // Copied says that this peer has got a copy of an object's bytes.
 type Copied struct {
-	Object raygo.ObjectID
+	Object model.ObjectID
 	// More are other objects of the same job that came with it.
-	More []raygo.ObjectID
+	More []model.ObjectID
 }
 
 // Evicted says that this peer's store has dropped its copy of an object.
-type Evicted struct{ Object raygo.ObjectID }
+type Evicted struct{ Object model.ObjectID }
 
 // Named says that this peer has computed the content hash (CID) of an object.
 type Named NamedAs
@@ -422,12 +422,12 @@ type Named NamedAs
 // said that they do not have it, this one too if its store has nothing. The process is told again when
 // there is something to tell.
 type FetchLost struct {
-	Proc   raygo.ProcID   `cbor:"1,keyasint"`
-	Object raygo.ObjectID `cbor:"2,keyasint"`
-	Mode   raygo.WantMode `cbor:"3,keyasint,omitempty"`
+	Proc   model.ProcID   `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"2,keyasint"`
+	Mode   model.WantMode `cbor:"3,keyasint,omitempty"`
 	Denied []string       `cbor:"4,keyasint,omitempty"`
 	// Failure is what the process is told if the fetches keep failing.
-	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"5,keyasint,omitempty"`
 	// Unreadable says that the process was told that only its own peer has the bytes, and that they are
 	// there but cannot be read.
 	Unreadable bool `cbor:"6,keyasint,omitempty"`
@@ -435,8 +435,8 @@ type FetchLost struct {
 
 // Replicate asks for an object to be kept at Copies peers in all.
 type Replicate struct {
-	Proc   raygo.ProcID   `cbor:"1,keyasint"`
-	Object raygo.ObjectID `cbor:"2,keyasint"`
+	Proc   model.ProcID   `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"2,keyasint"`
 	Copies int            `cbor:"3,keyasint,omitempty"`
 }
 

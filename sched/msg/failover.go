@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/replica"
 )
 
@@ -12,7 +12,7 @@ import (
 
 // Replica carries a raft message between two peers that keep a job's log.
 type Replica struct {
-	Job raygo.JobID     `cbor:"1,keyasint"`
+	Job model.JobID     `cbor:"1,keyasint"`
 	Log replica.Message `cbor:"2,keyasint"`
 
 	// VouchAge is how long ago the lease of the job's script may last have been renewed, as far as the sender
@@ -24,7 +24,7 @@ type Replica struct {
 // link, and whenever the term, the followers or Stalled change. An executor that accepts a new
 // owner or a new link answers Rejoin.
 type Owns struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 	// Term rises with each new owner. An executor never accepts an earlier term than its last.
 	Term uint32 `cbor:"2,keyasint"`
 	// Followers are the other peers that keep the job's log. The receiver will believe one of them
@@ -51,7 +51,7 @@ type Owns struct {
 // Rejoin answers Owns: the executor accepts the sender of that as the job's owner in this Term.
 // Session identifies the executor's session, and is 0 if it does not have the job open.
 type Rejoin struct {
-	Job     raygo.JobID `cbor:"1,keyasint"`
+	Job     model.JobID `cbor:"1,keyasint"`
 	Term    uint32      `cbor:"2,keyasint"`
 	Session uint64      `cbor:"3,keyasint,omitempty"`
 
@@ -63,7 +63,7 @@ type Rejoin struct {
 
 // Referral answers a [Rejoin] that seeks an owner: the sender has accepted Owner, in a later Term.
 type Referral struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Term  uint32      `cbor:"2,keyasint"`
 	Owner string      `cbor:"3,keyasint"`
 }
@@ -73,24 +73,24 @@ func (*Referral) message() {}
 // ScriptRuns says that a job's submitted program runs at a peer that does not own the job. It is an event there,
 // repeated for as long as that is so, and a message that asks the owner for a handover.
 type ScriptRuns struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 }
 
 // Awaits follows Rejoin. It names the objects that a process has submitted or borrowed, and whose
 // values it has not been told yet. The owner must send them, since an earlier Notify may have been
 // lost.
 type Awaits struct {
-	Job     raygo.JobID      `cbor:"1,keyasint"`
-	Proc    raygo.ProcID     `cbor:"2,keyasint"`
-	Objects []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
+	Job     model.JobID      `cbor:"1,keyasint"`
+	Proc    model.ProcID     `cbor:"2,keyasint"`
+	Objects []model.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
 // Inventory is the last step of rejoining: the executor lists what it has of a job, and the owner
 // compares that with its own state. A long list comes in several messages.
 type Inventory struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 	// Objects are stored objects whose bytes the executor has.
-	Objects []raygo.ObjectID `cbor:"2,keyasint,omitempty"`
+	Objects []model.ObjectID `cbor:"2,keyasint,omitempty"`
 	// Tasks are the attempts that the executor has. Only the last message has them, and the
 	// Bundles.
 	Tasks   []Mark    `cbor:"3,keyasint,omitempty"`
@@ -102,7 +102,7 @@ type Inventory struct {
 // numbered from 1. The owner applies one only if its number is the next, so a repeated message has
 // no effect.
 type Numbered struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 	N   uint64      `cbor:"2,keyasint"`
 	// Urgent says that the sender keeps many bytes of unconfirmed messages, and needs a Committed
 	// soon.
@@ -112,7 +112,7 @@ type Numbered struct {
 // Committed tells an executor that no owner will ask again for its session's messages up to number
 // N. The executor may then forget them.
 type Committed struct {
-	Job     raygo.JobID `cbor:"1,keyasint"`
+	Job     model.JobID `cbor:"1,keyasint"`
 	Session uint64      `cbor:"2,keyasint"`
 	N       uint64      `cbor:"3,keyasint"`
 }
@@ -123,7 +123,7 @@ type Goodbye struct{}
 // WriteLog asks for a record of a job's log to be stored. The answer is LogWritten. A nil record
 // asks for the log to be deleted, and has no answer. Writes must happen in order.
 type WriteLog struct {
-	Job    raygo.JobID
+	Job    model.JobID
 	Write  uint64
 	Record *replica.Record
 	// Damaged, without a Record, has the log set aside and not deleted. The objects beside it stay.
@@ -132,7 +132,7 @@ type WriteLog struct {
 
 // LogWritten answers WriteLog.
 type LogWritten struct {
-	Job   raygo.JobID
+	Job   model.JobID
 	Write uint64
 	// Fails says that the record is not stored after many tries. Another answer follows.
 	Fails bool
@@ -141,7 +141,7 @@ type LogWritten struct {
 // LogFound brings a log that an earlier run of this peer stored. It must come before any PeerUp.
 // It has no Records if the log was damaged.
 type LogFound struct {
-	Job     raygo.JobID
+	Job     model.JobID
 	Records []replica.Record
 	// Short says that the file may lack its last records, because the machine went down.
 	Short bool
@@ -150,13 +150,13 @@ type LogFound struct {
 // HandOver asks for a job to be given to one of its followers. JobMoved follows, and what
 // runs at this peer goes on.
 type HandOver struct {
-	Job raygo.JobID
+	Job model.JobID
 	To  string
 }
 
 // Recover goes on with a job from this peer's copy of its log, since the other voters are gone for good.
 type Recover struct {
-	Job raygo.JobID
+	Job model.JobID
 	// Outdated says that the job has gone on or ended elsewhere, so the copy is dropped instead.
 	Outdated bool
 }
@@ -166,7 +166,7 @@ type Stopping struct{}
 
 // JobTook says that this peer owns a job from now on. From was its last owner.
 type JobTook struct {
-	Job  raygo.JobID
+	Job  model.JobID
 	From string
 	// Handed says that From is in reach, and that the change of owner is routine: one of the two is
 	// transient, or the job moves to its script.
@@ -178,7 +178,7 @@ type JobTook struct {
 
 // JobFollowed names the followers of a job that this peer owns, whenever they change.
 type JobFollowed struct {
-	Job       raygo.JobID
+	Job       model.JobID
 	Term      uint32
 	Followers []string
 }
@@ -186,13 +186,13 @@ type JobFollowed struct {
 // JobLeft says that a detached job closes at this peer, and is not known to be over. JobDone follows.
 // What fails here because of that has not failed for the job.
 type JobLeft struct {
-	Job    raygo.JobID
+	Job    model.JobID
 	Reason string
 }
 
 // JobMoved says that another peer's job has a new owner.
 type JobMoved struct {
-	Job   raygo.JobID
+	Job   model.JobID
 	Owner string
 }
 

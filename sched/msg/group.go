@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // What is said about placement groups. Package sched/internal/gang has the
@@ -19,9 +19,9 @@ const (
 
 // Group describes a placement group, as the owner of its job knows it.
 type Group struct {
-	ID raygo.TaskID
+	ID model.TaskID
 	// Request has the group's name and options. It is shared, and must not be changed.
-	Request *raygo.Request
+	Request *model.Request
 	State   string
 	// At has the peer of each bundle, or "" for a bundle that has none.
 	At []string
@@ -43,29 +43,29 @@ type Group struct {
 
 // GroupsEnded is the record of the placement groups of a job that has ended.
 type GroupsEnded struct {
-	Job    raygo.JobID
+	Job    model.JobID
 	Groups []Group
 }
 
 // WatchGroup says that a job that this peer owns uses a placement group of another job. The answer is a
 // GroupSeen every so often, for as long as sched.Core.Watches says so.
 type WatchGroup struct {
-	Job   raygo.JobID
-	Group raygo.TaskID
+	Job   model.JobID
+	Group model.TaskID
 }
 
 // GroupSeen says where the bundles of such a group are. With none, the job's user has no such group.
 type GroupSeen struct {
-	Job     raygo.JobID
-	Group   raygo.TaskID
-	Bundles []raygo.Bundle
+	Job     model.JobID
+	Group   model.TaskID
+	Bundles []model.Bundle
 	// At has the peer of each bundle, or "" for a bundle that has none.
 	At []string
 }
 
 // JobBelongs names the user of a job that is open here. Only jobs of one user share placement groups.
 type JobBelongs struct {
-	Job  raygo.JobID
+	Job  model.JobID
 	User string
 
 	// FormerUser is the user that the same submitter counted as in 0.2.0, or "" if that is
@@ -87,7 +87,7 @@ func (*JobBelongs) event()   {}
 // Survey is an owner's question to a peer how much room it has for bundles. The answer is a Capacity
 // with the same Round.
 type Survey struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Round uint64      `cbor:"2,keyasint"`
 	// Patience is how long a task may have run and still be expected to end soon.
 	Patience time.Duration `cbor:"3,keyasint,omitempty"`
@@ -97,7 +97,7 @@ type Survey struct {
 
 // Capacity answers a Survey. It reserves nothing, so a later Reserve may still be refused.
 type Capacity struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Round uint64      `cbor:"2,keyasint"`
 	// Free is what is free now.
 	Free Space `cbor:"3,keyasint"`
@@ -109,14 +109,14 @@ type Capacity struct {
 // Space is some of one peer's resources.
 type Space struct {
 	// Amounts has every resource except GPUs. Memory is in bytes.
-	Amounts map[string]raygo.Quantity `cbor:"1,keyasint,omitempty"`
+	Amounts map[string]model.Quantity `cbor:"1,keyasint,omitempty"`
 	// GPUs has the share of each of the peer's GPUs.
-	GPUs []raygo.Quantity `cbor:"2,keyasint,omitempty"`
+	GPUs []model.Quantity `cbor:"2,keyasint,omitempty"`
 }
 
 // Holding names one reservation: the bundles that one try to place a group has put on a peer.
 type Holding struct {
-	Group raygo.TaskID `cbor:"1,keyasint"`
+	Group model.TaskID `cbor:"1,keyasint"`
 	// Award numbers the try. No owner of the job uses the same number again.
 	Award uint64 `cbor:"2,keyasint"`
 }
@@ -124,7 +124,7 @@ type Holding struct {
 // Bundle is one of a group's bundles.
 type Bundle struct {
 	Index  int          `cbor:"1,keyasint,omitempty"`
-	Bundle raygo.Bundle `cbor:"2,keyasint"`
+	Bundle model.Bundle `cbor:"2,keyasint"`
 }
 
 // Reserve asks a peer for some bundles, all or none. The answer is Reserved.
@@ -158,13 +158,13 @@ func (*Unreserve) message() {}
 
 // ChooseGPUs picks GPUs for q, given what is free of each: whole ones for 1 and more, the fullest one that
 // still has room for a fraction. It returns nil if q does not fit, or is zero.
-func ChooseGPUs(free []raygo.Quantity, q raygo.Quantity) []int {
+func ChooseGPUs(free []model.Quantity, q model.Quantity) []int {
 	var picked []int
-	if q >= raygo.Unit {
+	if q >= model.Unit {
 		for i, has := range free {
-			if has == raygo.Unit {
+			if has == model.Unit {
 				picked = append(picked, i)
-				if raygo.Quantity(len(picked))*raygo.Unit == q {
+				if model.Quantity(len(picked))*model.Unit == q {
 					return picked
 				}
 			}

@@ -1,13 +1,13 @@
 package msg
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // What is said about a job whose actors outlive its program.
 
 // ProgramEnded says how the program of a job that this peer owns has ended. A job that hosts detached
 // actors goes on. Any other ends: a detached one at once, and the rest with the ProcGone of its driver.
 type ProgramEnded struct {
-	Job raygo.JobID
+	Job model.JobID
 	// State is the final state of the program, such as FINISHED or FAILED.
 	State  string
 	Reason string
@@ -21,16 +21,16 @@ type JobHosts ProgramEnded
 
 // JobNeedsLog says that a job that this peer owns may get an actor that is to outlive this peer. The answer,
 // if the peer can keep logs, is StartLog.
-type JobNeedsLog struct{ Job raygo.JobID }
+type JobNeedsLog struct{ Job model.JobID }
 
 // StartLog gives a job a log, as a detached one has. Info replaces what other peers are told of it.
 type StartLog struct {
-	Job  raygo.JobID
+	Job  model.JobID
 	Info []byte
 }
 
 // JobLogged says that a job that is open here has got a log.
-type JobLogged struct{ Job raygo.JobID }
+type JobLogged struct{ Job model.JobID }
 
 func (*ProgramEnded) event() {}
 func (*StartLog) event()     {}

@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Resources are a machine's totals.
 type Resources struct {
-	CPU    raygo.Quantity
+	CPU    model.Quantity
 	Memory int64 // bytes
 	GPUIDs []string
-	Custom map[string]raygo.Quantity
+	Custom map[string]model.Quantity
 
 	// GPUAliases has a second name for each of GPUIDs, such as the number that goes with a UUID. It may be empty.
 	GPUAliases []string
@@ -98,21 +98,21 @@ func When(ns int64) time.Time {
 }
 
 // Amount formats a quantity of a resource for people: memory as a size, and others as a number.
-func Amount(resource string, q raygo.Quantity) string {
-	if resource == raygo.Memory {
-		return raygo.SizeText(int64(q))
+func Amount(resource string, q model.Quantity) string {
+	if resource == model.Memory {
+		return model.SizeText(int64(q))
 	}
 	return q.String()
 }
 
 // AmountOf is an Amount with its resource: "2 GPUs", "1 GiB of memory".
-func AmountOf(resource string, q raygo.Quantity) string {
+func AmountOf(resource string, q model.Quantity) string {
 	switch {
-	case resource == raygo.Memory:
+	case resource == model.Memory:
 		return Amount(resource, q) + " of memory"
-	case resource != raygo.CPU && resource != raygo.GPU:
+	case resource != model.CPU && resource != model.GPU:
 		return fmt.Sprintf("%s of resource %q", q, resource)
-	case q > raygo.Unit:
+	case q > model.Unit:
 		return fmt.Sprintf("%s %ss", q, resource)
 	}
 	return fmt.Sprintf("%s %s", q, resource)

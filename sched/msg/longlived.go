@@ -1,6 +1,6 @@
 package msg
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // MaxClassID is the highest number that the core's caller may give to a class.
 const MaxClassID ClassID = 1<<31 - 1
@@ -17,14 +17,14 @@ type ClassesReleased struct {
 
 // ClassesFreed says that the core has dropped some classes of a job.
 type ClassesFreed struct {
-	Job     raygo.JobID
+	Job     model.JobID
 	Classes []ClassID
 }
 
 // Resumption ties a driver of a detached job to its earlier processes: see job.Resume.
 type Resumption struct {
 	// First is the process ID of the driver's first attachment.
-	First raygo.ProcID `cbor:"1,keyasint"`
+	First model.ProcID `cbor:"1,keyasint"`
 	// Done says that the driver has borrowed all that it still needs, so the holds of its earlier
 	// attachments can be released.
 	Done bool `cbor:"2,keyasint,omitempty"`
@@ -33,8 +33,8 @@ type Resumption struct {
 // ProxyAttach has a proxy of another job attach in the name of a visitor: see job.ProxyAttach.
 // ipc.ProxyAttach explains the fields.
 type ProxyAttach struct {
-	Visitor raygo.ProcID `cbor:"1,keyasint"`
-	Actor   raygo.TaskID `cbor:"2,keyasint"`
+	Visitor model.ProcID `cbor:"1,keyasint"`
+	Actor   model.TaskID `cbor:"2,keyasint"`
 	Award   uint32       `cbor:"3,keyasint"`
 	Begins  bool         `cbor:"4,keyasint,omitempty"`
 }

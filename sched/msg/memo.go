@@ -1,10 +1,10 @@
 package msg
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // Memo asks whether a task's result is known; the answer is MemoAnswer.
 type Memo struct {
-	Task   raygo.TaskID
+	Task   model.TaskID
 	Award  uint32
 	Class  ClassID
 	Args   []byte
@@ -18,7 +18,7 @@ type Memo struct {
 
 // MemoAnswer answers Memo: a value found, or nothing (Kind None).
 type MemoAnswer struct {
-	Task  raygo.TaskID
+	Task  model.TaskID
 	Award uint32
 	// Value, if it is stored and has no Holder, is that of an earlier task of the job.
 	Value Value
@@ -33,7 +33,7 @@ type MemoAnswer struct {
 
 // MemoKeep offers the result of a task that Memo was asked about.
 type MemoKeep struct {
-	Task  raygo.TaskID
+	Task  model.TaskID
 	Value Value
 }
 

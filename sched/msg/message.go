@@ -3,7 +3,7 @@ package msg
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Message is what one core sends to another. The transport must deliver the messages between two
@@ -13,7 +13,7 @@ type Message interface{ message() }
 
 // JobOpen is an owner's first message to an executor about a job.
 type JobOpen struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 	// Info tells the receiving peer where to get the job's program. The cores pass it on unread.
 	Info []byte `cbor:"2,keyasint,omitempty"`
 	// Detached says that the job has a log, and so can outlive its owner.
@@ -23,7 +23,7 @@ type JobOpen struct {
 // JobOver goes from a job's owner to its executors, and ends the job there. In the other direction
 // it refuses a JobOpen.
 type JobOver struct {
-	Job    raygo.JobID `cbor:"1,keyasint"`
+	Job    model.JobID `cbor:"1,keyasint"`
 	Reason string      `cbor:"2,keyasint,omitempty"`
 	// Full is set in a refusal. The executor already has as many of this owner's jobs open as it
 	// may.
@@ -40,9 +40,9 @@ type JobOver struct {
 // itself, so Class is the sender's number, and the receiver keeps a table from that to its own.
 type ClassOf struct {
 	Class    ClassID       `cbor:"1,keyasint"`
-	Job      raygo.JobID   `cbor:"2,keyasint"`
+	Job      model.JobID   `cbor:"2,keyasint"`
 	Function string        `cbor:"3,keyasint"`
-	Options  raygo.Options `cbor:"4,keyasint"`
+	Options  model.Options `cbor:"4,keyasint"`
 	// Def is the class as the program encoded it. The core only compares it, to find equal classes.
 	Def []byte `cbor:"5,keyasint,omitempty"`
 }
@@ -104,7 +104,7 @@ type Bid struct {
 	// Reason says why the executor will offer no slots. It is empty if the executor is only busy.
 	Reason string `cbor:"9,keyasint,omitempty"`
 	// FreeGPUs counts the GPUs that are free or kept for the class. It is set only if the class needs some.
-	FreeGPUs raygo.Quantity `cbor:"10,keyasint,omitempty"`
+	FreeGPUs model.Quantity `cbor:"10,keyasint,omitempty"`
 }
 
 // Assign hands tasks of one class from their owner to an executor. They take offered or leased
@@ -124,8 +124,8 @@ type Assign struct {
 
 // Assigned is one task in an Assign, with all that an executor needs to run it.
 type Assigned struct {
-	Task   raygo.TaskID `cbor:"1,keyasint"`
-	Parent raygo.TaskID `cbor:"2,keyasint"`
+	Task   model.TaskID `cbor:"1,keyasint"`
+	Parent model.TaskID `cbor:"2,keyasint"`
 	// Attempt counts the task's earlier attempts, so the first is 0.
 	Attempt uint32 `cbor:"3,keyasint,omitempty"`
 	// Award is the number of this placement. Every report repeats it, and the owner ignores reports
@@ -154,7 +154,7 @@ type Assigned struct {
 	// Pipeline names the caller of an actor whose calls are sent without waiting for [Fetched], or is 0.
 	// The executor then keeps their order. If one lacks an argument, it hands back all later ones up to
 	// the next without Follows, which is sent when the owner has them all back.
-	Pipeline raygo.ProcID `cbor:"14,keyasint,omitempty"`
+	Pipeline model.ProcID `cbor:"14,keyasint,omitempty"`
 	Follows  bool         `cbor:"15,keyasint,omitempty"`
 
 	// SlotOf names another class of the job with the same needs, or is 0. The task takes over a slot that
@@ -180,22 +180,22 @@ type Assigned struct {
 // Proceed tells an executor that the job's log has committed the awards of tasks that were Unlogged. It is not
 // repeated after a broken link: the executor then hands such tasks back.
 type Proceed struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Tasks []Mark      `cbor:"2,keyasint"`
 }
 
 // Bring asks an executor to prefetch the arguments of a task that it will probably be given. It answers
 // with Holds or Drops for each object.
 type Bring struct {
-	Task    raygo.TaskID `cbor:"1,keyasint"`
+	Task    model.TaskID `cbor:"1,keyasint"`
 	Sources []Source     `cbor:"2,keyasint"`
 }
 
 // Source says where the bytes of a stored object are.
 type Source struct {
-	Object raygo.ObjectID `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"1,keyasint"`
 	Size   uint64         `cbor:"2,keyasint"`
-	Format raygo.Format   `cbor:"3,keyasint,omitempty"`
+	Format model.Format   `cbor:"3,keyasint,omitempty"`
 
 	// CID is the hash of the object's content, or "" until that is known.
 	CID string `cbor:"4,keyasint,omitempty"`
@@ -242,22 +242,22 @@ type Stand struct {
 
 // TaskResult says how one attempt has ended.
 type TaskResult struct {
-	Task   raygo.TaskID  `cbor:"1,keyasint"`
+	Task   model.TaskID  `cbor:"1,keyasint"`
 	Award  uint32        `cbor:"2,keyasint"`
-	Status raygo.Status  `cbor:"3,keyasint,omitempty"`
+	Status model.Status  `cbor:"3,keyasint,omitempty"`
 	Run    time.Duration `cbor:"4,keyasint,omitempty"`
 	// Items is how many items a generator has yielded in all.
 	Items    uint32    `cbor:"5,keyasint,omitempty"`
 	Outcomes []Outcome `cbor:"6,keyasint,omitempty"`
 	// Failure is the cause of StatusDied. With another status it is the Refusal of the worker's [Result]: the attempt
 	// lacked something that other machines may have.
-	Failure *raygo.Failure `cbor:"7,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"7,keyasint,omitempty"`
 	// Cancel is set with StatusCancelled, and says whether the attempt had begun.
-	Cancel raygo.CancelOutcome `cbor:"8,keyasint,omitempty"`
+	Cancel model.CancelOutcome `cbor:"8,keyasint,omitempty"`
 
 	// Missing are the arguments that could not be fetched, and Denied the holders that answered
 	// that they do not have them, as in [ArgsFailed].
-	Missing []raygo.ObjectID `cbor:"9,keyasint,omitempty"`
+	Missing []model.ObjectID `cbor:"9,keyasint,omitempty"`
 	Denied  []string         `cbor:"10,keyasint,omitempty"`
 
 	// PID is the process ID of the worker that had the attempt.
@@ -272,7 +272,7 @@ type TaskResult struct {
 // Yielded takes one item of a generator from its executor to the owner. With index 0 for an actor's
 // constructor, it says that the actor is ready for calls.
 type Yielded struct {
-	Task    raygo.TaskID `cbor:"1,keyasint"`
+	Task    model.TaskID `cbor:"1,keyasint"`
 	Award   uint32       `cbor:"2,keyasint"`
 	Outcome Outcome      `cbor:"3,keyasint"`
 	// PID is set in that case only, and is the actor's process ID.
@@ -291,7 +291,7 @@ type Fetched Mark
 
 // StopTask is an owner's order to cancel an attempt. With Force, the executor kills its worker.
 type StopTask struct {
-	Task  raygo.TaskID `cbor:"1,keyasint"`
+	Task  model.TaskID `cbor:"1,keyasint"`
 	Award uint32       `cbor:"2,keyasint"`
 	Force bool         `cbor:"3,keyasint,omitempty"`
 }
@@ -306,21 +306,21 @@ type RecallTasks struct {
 // CreditTask tells a generator's executor that consumers have taken or asked for N items. A
 // generator runs only so far ahead of that number as its options allow.
 type CreditTask struct {
-	Task raygo.TaskID `cbor:"1,keyasint"`
+	Task model.TaskID `cbor:"1,keyasint"`
 	N    uint32       `cbor:"2,keyasint"`
 }
 
 // ProcJoined tells a job's owner that a process at the sender has attached to the job. It comes
 // before that process's first request.
 type ProcJoined struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
-	Job  raygo.JobID  `cbor:"2,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
+	Job  model.JobID  `cbor:"2,keyasint"`
 }
 
 // ProcLeft tells a job's owner that a process at the sender has ended. The owner releases all that
 // the process held.
 type ProcLeft struct {
-	Proc raygo.ProcID `cbor:"1,keyasint"`
+	Proc model.ProcID `cbor:"1,keyasint"`
 
 	// These say how the process has ended if it was the job's program: see ProgramEnded.
 	State  string `cbor:"2,keyasint,omitempty"`
@@ -329,23 +329,23 @@ type ProcLeft struct {
 
 // Holds tells a job's owner that the sender has got copies of some objects.
 type Holds struct {
-	Objects []raygo.ObjectID `cbor:"1,keyasint"`
+	Objects []model.ObjectID `cbor:"1,keyasint"`
 }
 
 // Drops tells a job's owner that the sender no longer has its copies of some objects.
 type Drops struct {
-	Objects []raygo.ObjectID `cbor:"1,keyasint"`
+	Objects []model.ObjectID `cbor:"1,keyasint"`
 }
 
 // NamedAs tells a job's owner the content hash (CID) of an object.
 type NamedAs struct {
-	Object raygo.ObjectID `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"1,keyasint"`
 	CID    string         `cbor:"2,keyasint"`
 }
 
 // FreeObjects tells a holder that objects are not needed any more.
 type FreeObjects struct {
-	Objects []raygo.ObjectID `cbor:"1,keyasint"`
+	Objects []model.ObjectID `cbor:"1,keyasint"`
 }
 
 // CopyObject asks a peer to hold a copy.
@@ -369,7 +369,7 @@ type RollCall struct {
 // Present answers a RollCall with all tasks of the asker's jobs that the executor still has.
 type Present struct {
 	Number uint64         `cbor:"1,keyasint"`
-	Tasks  []raygo.TaskID `cbor:"2,keyasint,omitempty"`
+	Tasks  []model.TaskID `cbor:"2,keyasint,omitempty"`
 }
 
 func (*RollCall) message()    {}

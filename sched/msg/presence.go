@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // DefaultGrace is the grace period of a cluster that has set none. A peer may be frozen or cut off for that
@@ -168,7 +168,7 @@ type PeerLoads struct{ List []PeerLoad }
 // PeerLoad is what was free at a peer, in the units of [PeerUp.Totals]. What is not named was not free.
 type PeerLoad struct {
 	Peer string
-	Free map[string]raygo.Quantity
+	Free map[string]model.Quantity
 }
 
 func (*PeerLoads) event() {}

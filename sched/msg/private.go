@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A worker's call or put stays private to its peer until another process needs it or something goes wrong. That peer
@@ -109,13 +109,13 @@ type StreamPosition struct {
 // Inquiry asks a peer to publish an object that somebody has named and the owner does not know, with the call that
 // makes it. After that the peer answers with a [Put] that is WasPrivate and has no value.
 type Inquiry struct {
-	Proc   raygo.ProcID   `cbor:"1,keyasint"`
-	Object raygo.ObjectID `cbor:"2,keyasint"`
+	Proc   model.ProcID   `cbor:"1,keyasint"`
+	Object model.ObjectID `cbor:"2,keyasint"`
 }
 
 // Tally tells a job's owner how many private calls have ended since the last one.
 type Tally struct {
-	Job      raygo.JobID `cbor:"1,keyasint"`
+	Job      model.JobID `cbor:"1,keyasint"`
 	Finished uint32      `cbor:"2,keyasint,omitempty"`
 	Failed   uint32      `cbor:"3,keyasint,omitempty"`
 
@@ -143,7 +143,7 @@ type Unfinished struct {
 
 // CalledActor is one actor's share of [Unfinished].
 type CalledActor struct {
-	Actor raygo.TaskID `cbor:"1,keyasint"`
+	Actor model.TaskID `cbor:"1,keyasint"`
 	Calls uint32       `cbor:"2,keyasint"`
 }
 
@@ -157,15 +157,15 @@ func (u *Unfinished) Equal(v *Unfinished) bool {
 type Sample struct {
 	Function string `cbor:"1,keyasint"`
 	// Needs has only the class's resources and placement group.
-	Needs raygo.Options `cbor:"2,keyasint"`
+	Needs model.Options `cbor:"2,keyasint"`
 	Calls []PastCall    `cbor:"3,keyasint"`
 }
 
 // PastCall is a private call that has ended. Its times are in Unix nanoseconds.
 type PastCall struct {
-	Task   raygo.TaskID  `cbor:"1,keyasint"`
-	Parent raygo.TaskID  `cbor:"2,keyasint"`
-	Actor  *raygo.TaskID `cbor:"3,keyasint,omitempty"`
+	Task   model.TaskID  `cbor:"1,keyasint"`
+	Parent model.TaskID  `cbor:"2,keyasint"`
+	Actor  *model.TaskID `cbor:"3,keyasint,omitempty"`
 	Depth  int32         `cbor:"4,keyasint,omitempty"`
 	// Peer has had the call. It is empty for the sender. PID is 0 if the call has not begun.
 	Peer string `cbor:"5,keyasint,omitempty"`
@@ -181,8 +181,8 @@ type PastCall struct {
 type Route struct {
 	// ID is drawn by the caller's peer. It is new after each break.
 	ID    uint64       `cbor:"1,keyasint"`
-	Proc  raygo.ProcID `cbor:"2,keyasint"`
-	Actor raygo.TaskID `cbor:"3,keyasint"`
+	Proc  model.ProcID `cbor:"2,keyasint"`
+	Actor model.TaskID `cbor:"3,keyasint"`
 }
 
 // RouteRequestKind says what a peer wants of the owner.
@@ -270,7 +270,7 @@ type RouteClass struct {
 
 // DirectCalls goes from a caller's peer to an actor's. Nothing on a route is ever sent twice.
 type DirectCalls struct {
-	Job   raygo.JobID  `cbor:"1,keyasint"`
+	Job   model.JobID  `cbor:"1,keyasint"`
 	Route uint64       `cbor:"2,keyasint"`
 	Calls []DirectCall `cbor:"3,keyasint,omitempty"`
 	Acks  []DirectAck  `cbor:"4,keyasint,omitempty"`
@@ -289,7 +289,7 @@ type DirectCall struct {
 
 // DirectAck says what a caller's peer has of one call, so that the actor's peer need keep that no longer.
 type DirectAck struct {
-	Task raygo.TaskID `cbor:"1,keyasint"`
+	Task model.TaskID `cbor:"1,keyasint"`
 	// Done says that it has all.
 	Done bool `cbor:"2,keyasint,omitempty"`
 
@@ -305,7 +305,7 @@ type DirectAck struct {
 
 // DirectAnswers goes from an actor's peer to a caller's. Its fields apply in their order.
 type DirectAnswers struct {
-	Job   raygo.JobID `cbor:"1,keyasint"`
+	Job   model.JobID `cbor:"1,keyasint"`
 	Route uint64      `cbor:"2,keyasint"`
 	// Received counts the route's calls that have reached the actor.
 	Received uint64 `cbor:"3,keyasint,omitempty"`
@@ -313,7 +313,7 @@ type DirectAnswers struct {
 	Items   []Yielded    `cbor:"4,keyasint,omitempty"`
 	Results []TaskResult `cbor:"5,keyasint,omitempty"`
 	// Publish lists calls whose further items and result only the owner can take.
-	Publish []raygo.TaskID `cbor:"6,keyasint,omitempty"`
+	Publish []model.TaskID `cbor:"6,keyasint,omitempty"`
 
 	// WantsAcks asks for the open acks at once.
 	WantsAcks bool `cbor:"7,keyasint,omitempty"`
@@ -334,7 +334,7 @@ const UnknownCount = 1<<64 - 1
 
 // Ownerless answers a [Rejoin] that seeks an owner: the sender follows the job's log, and has no link to its leader.
 type Ownerless struct {
-	Job raygo.JobID `cbor:"1,keyasint"`
+	Job model.JobID `cbor:"1,keyasint"`
 }
 
 func (*Inquiry) message()       {}

@@ -1,47 +1,47 @@
 package msg
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // Request is what a process asks of its job: an event at the peer that owns the job, and
 // a message to it from the peer that the process is attached to.
 type Request interface {
 	Event
 	Message
-	Asker() raygo.ProcID
+	Asker() model.ProcID
 }
 
 // Asker is the process that asks.
-func (e *Submit) Asker() raygo.ProcID { return e.Proc }
+func (e *Submit) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Put) Asker() raygo.ProcID { return e.Proc }
+func (e *Put) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Want) Asker() raygo.ProcID { return e.Proc }
+func (e *Want) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Borrow) Asker() raygo.ProcID { return e.Proc }
+func (e *Borrow) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Release) Asker() raygo.ProcID { return e.Proc }
+func (e *Release) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Cancel) Asker() raygo.ProcID { return e.Proc }
+func (e *Cancel) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *StreamOpen) Asker() raygo.ProcID { return e.Proc }
+func (e *StreamOpen) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *StreamTaken) Asker() raygo.ProcID { return e.Proc }
+func (e *StreamTaken) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *StreamClose) Asker() raygo.ProcID { return e.Proc }
+func (e *StreamClose) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *FetchLost) Asker() raygo.ProcID { return e.Proc }
+func (e *FetchLost) Asker() model.ProcID { return e.Proc }
 
 // Asker is the process that asks.
-func (e *Replicate) Asker() raygo.ProcID { return e.Proc }
+func (e *Replicate) Asker() model.ProcID { return e.Proc }
 
 func (*Submit) message()      {}
 func (*Put) message()         {}
@@ -60,20 +60,20 @@ func (*Replicate) message()   {}
 type Answer interface {
 	Effect
 	Message
-	Reader() raygo.ProcID
+	Reader() model.ProcID
 }
 
 // Reader is the process that is told.
-func (e *Notify) Reader() raygo.ProcID { return e.Proc }
+func (e *Notify) Reader() model.ProcID { return e.Proc }
 
 // Reader is the process that is told.
-func (e *StreamState) Reader() raygo.ProcID { return e.Proc }
+func (e *StreamState) Reader() model.ProcID { return e.Proc }
 
 // Reader is the process that is told.
-func (e *Cancelled) Reader() raygo.ProcID { return e.Proc }
+func (e *Cancelled) Reader() model.ProcID { return e.Proc }
 
 // Reader is the process that is told.
-func (e *Limits) Reader() raygo.ProcID { return e.Proc }
+func (e *Limits) Reader() model.ProcID { return e.Proc }
 
 func (*Notify) message()      {}
 func (*StreamState) message() {}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // PeerLabel is a label that selectors find on every peer. Its value is the peer's ID.
@@ -93,7 +93,7 @@ func matchTerm(term string, labels map[string]string) (bool, error) {
 
 // Selectors are the label selectors of a strategy: the first one, and all in their
 // order if there are several.
-func Selectors(s *raygo.Strategy) (first string, all []string) {
+func Selectors(s *model.Strategy) (first string, all []string) {
 	first, _, several := strings.Cut(s.Selector, ";")
 	if several {
 		all = strings.Split(s.Selector, ";")
@@ -103,11 +103,11 @@ func Selectors(s *raygo.Strategy) (first string, all []string) {
 
 // Required returns the selectors, joined by semicolons, of which a peer must match one to run tasks of a
 // strategy. It is "" if any peer will do.
-func Required(s *raygo.Strategy) string {
+func Required(s *model.Strategy) string {
 	switch {
-	case s.Kind == raygo.StrategyLabels:
+	case s.Kind == model.StrategyLabels:
 		return s.Selector
-	case s.Kind == raygo.StrategyAffinity && !s.Soft:
+	case s.Kind == model.StrategyAffinity && !s.Soft:
 		return PeerLabel + "=" + s.Peer
 	}
 	return ""

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/timers"
 )
 
@@ -65,7 +65,7 @@ type Config struct {
 	// default, a job keeps up to one used worker for each CPU until it ends, and others for a minute.
 	WorkerIdle time.Duration
 	// FullMesh says when the cluster is large. Until then, a core has no use for PeerLoads.
-	FullMesh raygo.FullMesh
+	FullMesh model.FullMesh
 }
 
 // Step is all that the parts of one core share: the time of the event that is being handled, the
@@ -97,7 +97,7 @@ type Step struct {
 func (s *Step) Emit(e Effect) { s.Out = append(s.Out, e) }
 
 // Warn tells a job's driver of a fault.
-func (s *Step) Warn(job raygo.JobID, format string, args ...any) {
+func (s *Step) Warn(job model.JobID, format string, args ...any) {
 	s.Emit(&Warn{Job: job, Text: fmt.Sprintf(format, args...)})
 }
 

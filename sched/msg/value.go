@@ -1,6 +1,6 @@
 package msg
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // ValueKind says what is known of an object's value.
 type ValueKind uint8
@@ -19,32 +19,32 @@ const (
 type Value struct {
 	// Kind is None in the zero Value.
 	Kind   ValueKind    `cbor:"1,keyasint,omitempty"`
-	Format raygo.Format `cbor:"2,keyasint,omitempty"`
+	Format model.Format `cbor:"2,keyasint,omitempty"`
 	// Code is the code of the failure, if Kind is Failed.
-	Code    raygo.Code     `cbor:"3,keyasint,omitempty"`
+	Code    model.Code     `cbor:"3,keyasint,omitempty"`
 	Bytes   []byte         `cbor:"4,keyasint,omitempty"`
-	Failure *raygo.Failure `cbor:"5,keyasint,omitempty"`
+	Failure *model.Failure `cbor:"5,keyasint,omitempty"`
 	Size    uint64         `cbor:"6,keyasint,omitempty"`
 	// Parts is the number of parts of a Composite.
 	Parts uint32 `cbor:"7,keyasint,omitempty"`
 	// Store is the ID under which a Stored value lies in object stores. It is the object's own, except
 	// for a memoized result.
-	Store raygo.ObjectID `cbor:"8,keyasint,omitempty"`
+	Store model.ObjectID `cbor:"8,keyasint,omitempty"`
 }
 
 // Fail is the value of an object that failed.
-func Fail(f *raygo.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
+func Fail(f *model.Failure) Value { return Value{Kind: Failed, Code: f.Code, Failure: f} }
 
 // Sound checks a value that a process has sent for object id. It returns v, or a failure if no
 // process may send such a value.
-func Sound(id raygo.ObjectID, v Value) Value {
+func Sound(id model.ObjectID, v Value) Value {
 	if v.Kind == Stored && v.Store != id {
-		return Fail(raygo.Fail(raygo.CodeRefused, "a process sent the bytes of object %s as those of %s", v.Store, id))
+		return Fail(model.Fail(model.CodeRefused, "a process sent the bytes of object %s as those of %s", v.Store, id))
 	}
 	if v.Kind == Inline || v.Kind == Stored || v.Kind == Failed && (v.Failure != nil || v.Bytes != nil) {
 		return v
 	}
-	return Fail(raygo.Fail(raygo.CodeRefused, "a process sent a value of kind %d where one is given", v.Kind))
+	return Fail(model.Fail(model.CodeRefused, "a process sent a value of kind %d where one is given", v.Kind))
 }
 
 // Outcome is one result of an attempt. Index is its index among the task's objects, and Nested are the
@@ -52,18 +52,18 @@ func Sound(id raygo.ObjectID, v Value) Value {
 type Outcome struct {
 	Index  uint32           `cbor:"1,keyasint,omitempty"`
 	Value  Value            `cbor:"2,keyasint,omitempty"`
-	Nested []raygo.ObjectID `cbor:"3,keyasint,omitempty"`
+	Nested []model.ObjectID `cbor:"3,keyasint,omitempty"`
 }
 
 // Resolved is an object with its value.
 type Resolved struct {
-	ID    raygo.ObjectID `cbor:"1,keyasint,omitempty"`
+	ID    model.ObjectID `cbor:"1,keyasint,omitempty"`
 	Value Value          `cbor:"2,keyasint,omitempty"`
 }
 
 // IsCheckpoint reports whether the outcome is the state of an actor.
 func (o *Outcome) IsCheckpoint() bool {
-	return o.Index == raygo.CheckpointIndex || o.Index == raygo.LastCheckpointIndex
+	return o.Index == model.CheckpointIndex || o.Index == model.LastCheckpointIndex
 }
 
 // CutCheckpoint splits the outcomes of a call into its results and its actor's state, which may be nil.
@@ -79,7 +79,7 @@ const SmallLimit = 8 << 10
 
 // IsMedium reports whether a value of so many bytes fits a process's frame, but is worth its own way
 // between peers. The peer that gets such a frame may move the value into its store.
-func IsMedium(size uint64) bool { return size > SmallLimit && size <= raygo.InlineLimit }
+func IsMedium(size uint64) bool { return size > SmallLimit && size <= model.InlineLimit }
 
 // IsStoredMedium reports whether the outcome is a medium value in its executor's store.
 func (o Outcome) IsStoredMedium() bool { return o.Value.Kind == Stored && IsMedium(o.Value.Size) }
@@ -87,4 +87,4 @@ func (o Outcome) IsStoredMedium() bool { return o.Value.Kind == Stored && IsMedi
 // WantSafe is the mode of a Want that a peer sends for one of its processes, to learn when the medium values
 // which that has made would outlast the peer. The answers have no value. Its number is far above those of
 // the modes that a process may use.
-const WantSafe raygo.WantMode = 128
+const WantSafe model.WantMode = 128

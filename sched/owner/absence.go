@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -27,12 +27,12 @@ func (o *Owner) Absent(peer, reason string) {
 			o.Apply(&job.Drop{Object: obj.ID, Peer: peer})
 		}
 	}
-	why := raygo.Fail(raygo.CodePeerDied, "peer %s, which had it, is unreachable: %s", peer, reason)
+	why := model.Fail(model.CodePeerDied, "peer %s, which had it, is unreachable: %s", peer, reason)
 	for _, t := range o.State.GivenTo(peer) {
 		opts := &t.Class().Options
 		hasRetry := opts.MaxRetries < 0 || int(t.Crashes) < opts.MaxRetries
 		if t.At == peer && t.MayRunTwice() && hasRetry {
-			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: why})
+			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: model.StatusDied, Failure: why})
 		}
 	}
 	o.copies.retry()
@@ -113,7 +113,7 @@ func (o *Owner) fetchLost(r *msg.FetchLost) {
 	isIntact := o.lacksOnlyPath(r.Object, r.Denied, r.Failure)
 	switch {
 	case !r.Unreadable && o.inFetchGrace(o.State.Object(r.Object), r.Denied, isIntact):
-		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []raygo.ObjectID{r.Object}})
+		o.wantLater(&msg.Want{Proc: r.Proc, Mode: r.Mode, Objects: []model.ObjectID{r.Object}})
 	case isIntact:
 		o.tell(&msg.Notify{Proc: r.Proc, Object: r.Object, Value: msg.Fail(r.Failure), Wanted: true, Mode: r.Mode})
 	default:
@@ -121,11 +121,11 @@ func (o *Owner) fetchLost(r *msg.FetchLost) {
 	}
 }
 
-func isNoPath(why *raygo.Failure) bool { return why != nil && why.Reason == raygo.ReasonNoPath }
+func isNoPath(why *model.Failure) bool { return why != nil && why.Reason == model.ReasonNoPath }
 
 // lacksOnlyPath reports whether a fetch has failed for want of a link to a holder that the owner does reach. Such an
 // object is neither freed nor made again. Its reader fails once the grace period is over.
-func (o *Owner) lacksOnlyPath(id raygo.ObjectID, denied []string, why *raygo.Failure) bool {
+func (o *Owner) lacksOnlyPath(id model.ObjectID, denied []string, why *model.Failure) bool {
 	obj := o.State.Object(id)
 	if !isNoPath(why) || obj == nil || obj.Bytes() == nil || slices.ContainsFunc(denied, obj.Bytes().IsAt) {
 		return false
@@ -167,16 +167,16 @@ func (o *Owner) discountFailedFetch(e *job.End) {
 		o.copies.relay(id, e.Failure)
 	}
 	t := o.State.Awarded(e.Task, e.Award)
-	isIntact := func(id raygo.ObjectID) bool { return o.lacksOnlyPath(id, e.Denied, e.Failure) }
-	inGrace := func(id raygo.ObjectID) bool {
+	isIntact := func(id model.ObjectID) bool { return o.lacksOnlyPath(id, e.Denied, e.Failure) }
+	inGrace := func(id model.ObjectID) bool {
 		return o.inFetchGrace(o.State.Object(id), e.Denied, t.Fetches > job.FetchesBeforeRemake || isIntact(id))
 	}
 	switch {
 	case t == nil || t.Settled:
 	case slices.ContainsFunc(e.Missing, inGrace):
-		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted}
+		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: model.StatusNotStarted}
 	case slices.ContainsFunc(e.Missing, isIntact):
 		failure := []msg.Outcome{{Value: msg.Fail(e.Failure)}}
-		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: raygo.StatusFailed, Outcomes: failure}
+		e.TaskResult = msg.TaskResult{Task: e.Task, Award: e.Award, Status: model.StatusFailed, Outcomes: failure}
 	}
 }

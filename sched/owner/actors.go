@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/mailbox"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -30,7 +30,7 @@ type actor struct {
 	groups []concurrencyGroup
 
 	// callers has a record for each process that has unfinished calls of the actor.
-	callers map[raygo.ProcID]*caller
+	callers map[model.ProcID]*caller
 
 	// route is the proxy that gets the calls of this one, which may be itself. It is nil until keepProxy has chosen.
 	route *job.Actor
@@ -91,7 +91,7 @@ type call struct {
 func (o *Owner) actor(state *job.Actor) *actor {
 	a, ok := state.Soft.(*actor)
 	if !ok {
-		a = &actor{o: o, state: state, callers: map[raygo.ProcID]*caller{}, busy: busyWith(state.Options())}
+		a = &actor{o: o, state: state, callers: map[model.ProcID]*caller{}, busy: busyWith(state.Options())}
 		state.Soft = a
 	}
 	return a
@@ -152,7 +152,7 @@ func (t *task) watchTimeout(limit time.Duration) {
 	o := t.class.o
 	rest := limit - o.g.step.Now.Sub(msg.When(t.state.Created))
 	o.g.step.AfterIf(min(max(rest, 0), limit), func() bool { return !o.ended && !t.state.Settled }, func() {
-		t.abort(raygo.Fail(raygo.CodeTaskTimeout, "the call has not ended within %s: %s", limit, o.Why(t.state)))
+		t.abort(model.Fail(model.CodeTaskTimeout, "the call has not ended within %s: %s", limit, o.Why(t.state)))
 	})
 }
 
@@ -192,7 +192,7 @@ func (a *actor) changed() {
 }
 
 // recordEnd tells the core's caller of the actor's death, once, for its history.
-func (a *actor) recordEnd(death *raygo.Failure) {
+func (a *actor) recordEnd(death *model.Failure) {
 	if !a.ended {
 		a.ended = true
 		v := a.o.ActorView(a.state)
@@ -246,8 +246,8 @@ func inOrderOfArrival(calls []*job.Task) []*job.Task {
 // endActors records the death of the living actors with their job.
 func (o *Owner) endActors(reason string) {
 	for _, a := range o.State.Actors() {
-		death := raygo.Fail(raygo.CodeActorDied, "%s died: its job has ended: %s", a, reason)
-		o.actor(a).recordEnd(death.For(raygo.ReasonCreatorEnded))
+		death := model.Fail(model.CodeActorDied, "%s died: its job has ended: %s", a, reason)
+		o.actor(a).recordEnd(death.For(model.ReasonCreatorEnded))
 	}
 }
 

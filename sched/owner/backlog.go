@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -9,13 +9,13 @@ import (
 // old. It is not logged, because the peers tell the next owner again.
 type backlog struct {
 	byPeer  map[string]*msg.Unfinished
-	byActor map[raygo.TaskID]int
+	byActor map[model.TaskID]int
 
 	calls, given int
 }
 
 func newBacklog() backlog {
-	return backlog{byPeer: map[string]*msg.Unfinished{}, byActor: map[raygo.TaskID]int{}}
+	return backlog{byPeer: map[string]*msg.Unfinished{}, byActor: map[model.TaskID]int{}}
 }
 
 // set replaces a peer's counts.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -35,7 +35,7 @@ const (
 )
 
 // nobody stands for the process of values for which nothing waits. No process has that ID.
-const nobody raygo.ProcID = 0
+const nobody model.ProcID = 0
 
 // backups makes a medium value (msg.IsMedium) safe before anybody hears of it. A result that lineage can rebuild needs
 // no copy (rebuildable.go). Any other value is copied to its reader's peer if that is known and is another, and
@@ -47,21 +47,21 @@ type backups struct {
 	o *Owner
 
 	// queues has a queue for each process with values to copy, and one for nobody. No queue is empty.
-	queues map[raygo.ProcID]*backupQueue
+	queues map[model.ProcID]*backupQueue
 
 	// copying has the entries whose copies are under way. A value may be in several queues.
-	copying map[raygo.ObjectID][]*backup
+	copying map[model.ObjectID][]*backup
 
 	// progress says, by peer, when one of its values last got a copy.
 	progress map[string]time.Time
 
 	// putsBy has the puts that are not queued yet, since the next call may be their reader. heldCalls has the calls
 	// that wait in a queue.
-	putsBy    map[raygo.ProcID][]raygo.ObjectID
-	heldCalls map[raygo.TaskID]bool
+	putsBy    map[model.ProcID][]model.ObjectID
+	heldCalls map[model.TaskID]bool
 
 	// newArguments has the stored arguments of this period of the timer, and oldArguments those of the last.
-	newArguments, oldArguments []raygo.ObjectID
+	newArguments, oldArguments []model.ObjectID
 
 	// timed is true while the timer for check is set, and timedAt says when it was set.
 	timed   bool
@@ -72,7 +72,7 @@ type backups struct {
 // an object, a task or a route of the job, so the job's limits bound it.
 type backupQueue struct {
 	b       *backups
-	proc    raygo.ProcID
+	proc    model.ProcID
 	entries []*backup
 
 	// begun counts the first entries whose copies have been asked for. It is at most backupWindow.
@@ -124,9 +124,9 @@ type backup struct {
 
 func newBackups(o *Owner) backups {
 	return backups{
-		o: o, queues: map[raygo.ProcID]*backupQueue{}, copying: map[raygo.ObjectID][]*backup{},
-		progress: map[string]time.Time{}, putsBy: map[raygo.ProcID][]raygo.ObjectID{},
-		heldCalls: map[raygo.TaskID]bool{},
+		o: o, queues: map[model.ProcID]*backupQueue{}, copying: map[model.ObjectID][]*backup{},
+		progress: map[string]time.Time{}, putsBy: map[model.ProcID][]model.ObjectID{},
+		heldCalls: map[model.TaskID]bool{},
 	}
 }
 
@@ -181,7 +181,7 @@ func (b *backups) addResults(r *msg.Want) {
 }
 
 // addValues queues values that the job's state has.
-func (b *backups) addValues(proc raygo.ProcID, ids ...raygo.ObjectID) {
+func (b *backups) addValues(proc model.ProcID, ids ...model.ObjectID) {
 	for _, id := range ids {
 		if b.needsCopy(b.o.State.Object(id)) {
 			b.add(proc, &backup{kind: knownValue, value: msg.Source{Object: id}})
@@ -201,7 +201,7 @@ func (b *backups) notePut(r *msg.Put) {
 	if !b.needsCopy(b.o.State.Object(r.Object)) {
 		return
 	}
-	if r.Object.Task().Seq() >= raygo.SeqLimit {
+	if r.Object.Task().Seq() >= model.SeqLimit {
 		b.newArguments = append(b.newArguments, r.Object)
 	} else {
 		b.putsBy[r.Proc] = append(b.putsBy[r.Proc], r.Object)
@@ -228,12 +228,12 @@ func (b *backups) noteCall(r *msg.Submit) {
 }
 
 // holdsBack reports whether a process's next call has to wait in its queue.
-func (b *backups) holdsBack(proc raygo.ProcID) bool {
+func (b *backups) holdsBack(proc model.ProcID) bool {
 	return b.queues[proc] != nil && b.queues[proc].barriers > 0
 }
 
 // addBarrier has a function called once all that is in a process's queue has left. That queue must exist.
-func (b *backups) addBarrier(proc raygo.ProcID, then func()) {
+func (b *backups) addBarrier(proc model.ProcID, then func()) {
 	q := b.queues[proc]
 	q.barriers++
 	b.add(proc, &backup{kind: waiter, then: func() {
@@ -242,7 +242,7 @@ func (b *backups) addBarrier(proc raygo.ProcID, then func()) {
 	}})
 }
 
-func (b *backups) queuePuts(proc raygo.ProcID) {
+func (b *backups) queuePuts(proc model.ProcID) {
 	b.addValues(proc, b.putsBy[proc]...)
 	delete(b.putsBy, proc)
 	if b.queues[proc] != nil {
@@ -273,7 +273,7 @@ func (b *backups) resume() {
 	}
 }
 
-func (b *backups) add(proc raygo.ProcID, x *backup) {
+func (b *backups) add(proc model.ProcID, x *backup) {
 	if b.queues[proc] == nil {
 		b.queues[proc] = &backupQueue{b: b, proc: proc}
 	}
@@ -284,7 +284,7 @@ func (b *backups) add(proc raygo.ProcID, x *backup) {
 }
 
 // changed says that the copies of a value have changed. arrived says that it has one more.
-func (b *backups) changed(id raygo.ObjectID, arrived bool) {
+func (b *backups) changed(id model.ObjectID, arrived bool) {
 	for _, x := range b.copying[id] {
 		if arrived {
 			b.progress[x.from] = b.o.g.step.Now

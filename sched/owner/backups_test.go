@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -17,9 +17,9 @@ type backupBench struct {
 }
 
 func newBackupBench(t *testing.T) *backupBench {
-	b := &backupBench{bench: newBench(t, nil, raygo.Options{NumReturns: 1})}
+	b := &backupBench{bench: newBench(t, nil, model.Options{NumReturns: 1})}
 	for _, peer := range []string{"b", "c"} {
-		b.o.g.PeerUp(&msg.PeerUp{Peer: peer, Totals: map[string]raygo.Quantity{}})
+		b.o.g.PeerUp(&msg.PeerUp{Peer: peer, Totals: map[string]model.Quantity{}})
 	}
 	b.o.Join(2, "b")
 	b.report = b.give(b.submit(1))
@@ -30,7 +30,7 @@ func newBackupBench(t *testing.T) *backupBench {
 
 func (b *backupBench) ask() {
 	b.o.Request(&msg.Want{
-		Proc: 2, Mode: msg.WantSafe, Objects: []raygo.ObjectID{b.result.Object},
+		Proc: 2, Mode: msg.WantSafe, Objects: []model.ObjectID{b.result.Object},
 		Results: []msg.Source{b.result}, Award: b.report.Award,
 	})
 	b.o.g.Deliver()
@@ -65,7 +65,7 @@ func TestAResultIsSafeOnlyOnTwoDisksInAJobWithALog(t *testing.T) {
 		if len(b.told) > 0 {
 			t.Fatalf("it is called safe before %s has written it", peer)
 		}
-		b.o.Saved(peer, &msg.Saved{Objects: []raygo.ObjectID{b.result.Object}})
+		b.o.Saved(peer, &msg.Saved{Objects: []model.ObjectID{b.result.Object}})
 	}
 	b.o.g.Deliver()
 	b.o.Report("b", b.report)
@@ -77,7 +77,7 @@ func TestAResultIsSafeOnlyOnTwoDisksInAJobWithALog(t *testing.T) {
 func TestAValueThatNeedsOnlyTwoStoresIsWrittenToNoDisk(t *testing.T) {
 	for where, want := range map[safety]int{inStores: 0, onDisks: 2} {
 		b := newBackupBench(t)
-		id := raygo.NewTaskID(jobID, 2, 1).Object(0)
+		id := model.NewTaskID(jobID, 2, 1).Object(0)
 		b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
 		obj := b.o.State.Object(id)
 		b.o.copies.secure(obj, where)
@@ -132,17 +132,17 @@ func TestAResultThatIsReportedWithoutAskingIsCopied(t *testing.T) {
 func TestTheNextOwnerCopiesWhatTheLastHasNot(t *testing.T) {
 	first := newBackupBench(t)
 	first.o.Report("b", first.report)
-	next := backupBench{bench: newBench(t, first.log, raygo.Options{NumReturns: 1})}
-	next.o.g.PeerUp(&msg.PeerUp{Peer: "c", Totals: map[string]raygo.Quantity{}})
+	next := backupBench{bench: newBench(t, first.log, model.Options{NumReturns: 1})}
+	next.o.g.PeerUp(&msg.PeerUp{Peer: "c", Totals: map[string]model.Quantity{}})
 	if !next.isCopyAskedFor() {
 		t.Error("no copy is asked for")
 	}
 }
 
 func TestPutsAndArgumentsThatNothingWaitsForAreCopiedSoon(t *testing.T) {
-	for name, seq := range map[string]uint32{"put": 1, "argument": raygo.SeqLimit} {
+	for name, seq := range map[string]uint32{"put": 1, "argument": model.SeqLimit} {
 		b := newBackupBench(t)
-		id := raygo.NewTaskID(jobID, 2, seq).Object(0)
+		id := model.NewTaskID(jobID, 2, seq).Object(0)
 		b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
 		atOnce := b.isCopyAskedFor()
 		b.pass(2 * backupCheck)
@@ -154,9 +154,9 @@ func TestPutsAndArgumentsThatNothingWaitsForAreCopiedSoon(t *testing.T) {
 
 func TestACallWaitsForTheCopyOfAnEarlierPut(t *testing.T) {
 	b := newBackupBench(t)
-	id := raygo.NewTaskID(jobID, 2, 1).Object(0)
+	id := model.NewTaskID(jobID, 2, 1).Object(0)
 	b.o.Request(&msg.Put{Proc: 2, Object: id, Value: msg.Value{Kind: msg.Stored, Size: 64 << 10, Store: id}})
-	b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 2, 2), Proc: 2})
+	b.class.Submit(&msg.Submit{Task: model.NewTaskID(jobID, 2, 2), Proc: 2})
 	if _, ready := b.class.Counts(); ready != 0 {
 		t.Error("the call is ready, and could pass on the ref of a value that has one copy")
 	}
@@ -165,8 +165,8 @@ func TestACallWaitsForTheCopyOfAnEarlierPut(t *testing.T) {
 func TestASmallPutHoldsNoCallBehindAResult(t *testing.T) {
 	b := newBackupBench(t)
 	b.ask()
-	b.o.Request(&msg.Put{Proc: 2, Object: raygo.NewTaskID(jobID, 2, 1).Object(0), Value: msg.Value{Kind: msg.Inline}})
-	b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 2, 2), Proc: 2})
+	b.o.Request(&msg.Put{Proc: 2, Object: model.NewTaskID(jobID, 2, 1).Object(0), Value: msg.Value{Kind: msg.Inline}})
+	b.class.Submit(&msg.Submit{Task: model.NewTaskID(jobID, 2, 2), Proc: 2})
 	if _, ready := b.class.Counts(); ready != 1 {
 		t.Error("the call waits")
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/gang"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -60,13 +60,13 @@ func (cl *Class) confine() {
 		return fmt.Sprintf("it waits for its placement group %s: %s", id, why)
 	}}
 	if g := o.State.Group(id); c.Never == nil && len(g.Bundles()) > 0 {
-		c.Never = raygo.Fail(raygo.CodeUnschedulable, "it fits no bundle of placement group %s that it may run in", id)
+		c.Never = model.Fail(model.CodeUnschedulable, "it fits no bundle of placement group %s that it may run in", id)
 		for i, peer := range g.At {
 			if opts.Group.Allows(i) && g.Bundles()[i].Holds(opts) {
 				c.Never, c.Peers = nil, append(c.Peers, peer)
 			}
 		}
-		if opts.Actor != nil && opts.Group.Bundle == raygo.AnyBundle {
+		if opts.Actor != nil && opts.Group.Bundle == model.AnyBundle {
 			c.First = plainestPeers(g, opts)
 		}
 	}
@@ -77,7 +77,7 @@ func (cl *Class) confine() {
 
 // plainestPeers are those where an actor can only get a bundle with the fewest kinds of resources; none if that
 // is so at all peers. In a bundle with more, such as a GPU, it might keep out for good the one that needs them.
-func plainestPeers(g *job.PlacementGroup, opts *raygo.Options) (plainest []string) {
+func plainestPeers(g *job.PlacementGroup, opts *model.Options) (plainest []string) {
 	kinds := map[string]int{}
 	for i, peer := range g.At {
 		if b := &g.Bundles()[i]; peer != "" && b.Holds(opts) {
@@ -180,6 +180,6 @@ func (h gangHost) Placed(holding msg.Holding, spots []gang.Spot) {
 	}
 }
 
-func (h gangHost) Infeasible(id raygo.TaskID, why string) {
+func (h gangHost) Infeasible(id model.TaskID, why string) {
 	h.o.g.step.Warn(h.o.State.ID, "placement group %s cannot be placed on the current peers: %s; it waits", id, why)
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 )
 
@@ -29,7 +29,7 @@ const (
 // caller is what one process has unfinished at an actor.
 type caller struct {
 	actor *actor
-	proc  raygo.ProcID
+	proc  model.ProcID
 
 	// calls counts the process's unfinished calls, and bytes is the size of their encoded
 	// arguments.
@@ -42,7 +42,7 @@ type caller struct {
 
 	// last is result 0 of the caller's latest call. A process's IDs rise, so an object with a
 	// higher ID was put after that call.
-	last raygo.ObjectID
+	last model.ObjectID
 
 	// full is true while the caller is held back. Then the actor is in its list in Owner.full.
 	full bool
@@ -90,7 +90,7 @@ func (c *caller) isHalfEmpty() bool {
 }
 
 // busyWith is how many calls keep an actor busy: those that can run at once, and the next one.
-func busyWith(opts *raygo.ActorOptions) int {
+func busyWith(opts *model.ActorOptions) int {
 	if !opts.Unordered {
 		return 2
 	}
@@ -139,7 +139,7 @@ func (c *caller) holdBack() {
 func (c *caller) letGoOn() {
 	a, o := c.actor, c.actor.o
 	c.full = false
-	o.full[c.proc] = slices.DeleteFunc(o.full[c.proc], func(id raygo.TaskID) bool { return id == a.state.ID })
+	o.full[c.proc] = slices.DeleteFunc(o.full[c.proc], func(id model.TaskID) bool { return id == a.state.ID })
 	if len(o.full[c.proc]) == 0 {
 		delete(o.full, c.proc)
 	}

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
@@ -53,7 +53,7 @@ func (d *toActors) Remove(tk *ready.Ticket) {
 	}
 }
 
-func (d *toActors) Left(tk *ready.Ticket, _ raygo.TaskID, _ string, _ *msg.TaskResult) {
+func (d *toActors) Left(tk *ready.Ticket, _ model.TaskID, _ string, _ *msg.TaskResult) {
 	if t := taskOf(tk); t.call != nil && !t.state.Settled {
 		t.call.box.Return(&t.call.Call)
 		t.call.actor.touch()
@@ -62,7 +62,7 @@ func (d *toActors) Left(tk *ready.Ticket, _ raygo.TaskID, _ string, _ *msg.TaskR
 
 func (d *toActors) Len() int                    { return d.waiting.Len() }
 func (*toActors) Why() string                   { return "it waits for its actor" }
-func (*toActors) Unschedulable() *raygo.Failure { return nil }
+func (*toActors) Unschedulable() *model.Failure { return nil }
 func (*toActors) Adopt(string)                  {}
 func (*toActors) Close()                        {}
 
@@ -264,7 +264,7 @@ func (d *delivery) send() {
 		case s.At != d.peer || s.Award != d.awards[i]:
 		case isStopped, o.Mode().HasLog() && s.LacksArgs(), t.call != nil && t.call.WouldOvertake():
 			isWhole = false
-			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: raygo.StatusNotStarted})
+			o.Report(d.peer, &msg.TaskResult{Task: s.ID, Award: s.Award, Status: model.StatusNotStarted})
 		case d.peer == o.g.cfg.Self:
 			var call msg.Assigned
 			t.assignment(&call)
@@ -311,11 +311,11 @@ type nowhere struct{}
 // Nowhere is the NewDispatcher for a class of requests.
 func Nowhere(place.Owner) Dispatcher { return nowhere{} }
 
-func (nowhere) Unschedulable() *raygo.Failure                             { return nil }
+func (nowhere) Unschedulable() *model.Failure                             { return nil }
 func (nowhere) Push(*ready.Ticket, bool)                                  {}
 func (nowhere) Remove(*ready.Ticket)                                      {}
 func (nowhere) Len() int                                                  { return 0 }
 func (nowhere) Why() string                                               { return "it runs nowhere" }
 func (nowhere) Adopt(string)                                              {}
-func (nowhere) Left(*ready.Ticket, raygo.TaskID, string, *msg.TaskResult) {}
+func (nowhere) Left(*ready.Ticket, model.TaskID, string, *msg.TaskResult) {}
 func (nowhere) Close()                                                    {}

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -85,7 +85,7 @@ func (t *task) isReadNearby() bool {
 
 // fetches reports whether a notice makes its reader's peer get the bytes before the reader hears of them.
 func fetches(n *msg.Notify) bool {
-	return n.Wanted && (n.Mode == raygo.WantValue || n.Mode == raygo.WantLocal)
+	return n.Wanted && (n.Mode == model.WantValue || n.Mode == model.WantLocal)
 }
 
 // makerOf returns the class whose task makes an object, or nil. The object may be nil.
@@ -106,7 +106,7 @@ func (o *Owner) noteReader(n *msg.Notify) {
 	case cl == nil:
 	case fetches(n):
 		if cl.credit == nil || len(cl.credit) >= maxReaders {
-			cl.credit = map[raygo.ProcID]int64{}
+			cl.credit = map[model.ProcID]int64{}
 		}
 		cl.credit[n.Proc] = min(cl.credit[n.Proc]+creditPerByte*size, maxCredit)
 	case cl.credit[n.Proc] <= 0:

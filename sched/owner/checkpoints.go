@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -79,7 +79,7 @@ func (a *actor) secure() {
 
 // copyAll asks for copies of the objects, and of those inside them, that could not be made again. It reports
 // whether there are enough.
-func (a *actor) copyAll(refs []raygo.ObjectID) (enough bool) {
+func (a *actor) copyAll(refs []model.ObjectID) (enough bool) {
 	o := a.o
 	where := inStores
 	if o.copies.saves.begun && (o.Mode().IsDetached() || a.state.Creation().Lasts) {
@@ -113,7 +113,7 @@ func (t *task) copyResults() {
 }
 
 // secureActorOf calls actor.secure for the actor of a call, if the call's report waits for copies.
-func (o *Owner) secureActorOf(id raygo.TaskID) {
+func (o *Owner) secureActorOf(id model.TaskID) {
 	if t := o.State.Task(id); t != nil && t.Unsafe {
 		o.actor(t.Actor()).secure()
 	}

@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -26,7 +26,7 @@ type Class struct {
 
 	// credit has, for the processes that have read medium results of the class, how many more bytes
 	// are sent their way unread: see carry.go.
-	credit map[raygo.ProcID]int64
+	credit map[model.ProcID]int64
 
 	// storesMedium says that a task of the class has had a medium result in a store. Only then is it worth
 	// judging the lineage of each task before it runs.
@@ -113,7 +113,7 @@ func (cl *Class) submit(r *msg.Submit) {
 }
 
 // refusal is the failure with which a call is rejected at once, or nil if the call is accepted.
-func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
+func (cl *Class) refusal(r *msg.Submit) *model.Failure {
 	o, g := cl.o, cl.o.g
 	calls, args := o.State.Load.Calls+1, o.State.Load.Args+int64(len(r.Args))
 	left := g.left()
@@ -123,7 +123,7 @@ func (cl *Class) refusal(r *msg.Submit) *raygo.Failure {
 		maxArgs += maxPublishedBytes * int64(len(g.peers)+1)
 	}
 	if calls > maxCalls || args > maxArgs {
-		return raygo.Fail(raygo.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; the "+
+		return model.Fail(model.CodeQueueFull, "this job has %d unfinished calls with %d bytes of arguments; the "+
 			"peer accepts %d calls with %d bytes in total, and reserves capacity for other jobs: wait for some "+
 			"results before submitting more", calls, args, g.cfg.MaxTasks, g.cfg.MaxArgs)
 	}
@@ -139,7 +139,7 @@ func taskOf(tk *ready.Ticket) *task {
 	return t
 }
 
-func (tickets) ID(tk *ready.Ticket) raygo.TaskID { return taskOf(tk).state.ID }
+func (tickets) ID(tk *ready.Ticket) model.TaskID { return taskOf(tk).state.ID }
 
 func (ts tickets) ParentAt(tk *ready.Ticket) string {
 	if parent := ts.o.State.Task(taskOf(tk).state.Parent); parent != nil {
@@ -150,7 +150,7 @@ func (ts tickets) ParentAt(tk *ready.Ticket) string {
 
 // argsCheck says that a task had all its arguments, after so many of its job's setbacks.
 type argsCheck struct {
-	task     raygo.TaskID
+	task     model.TaskID
 	setbacks uint64
 }
 
@@ -180,7 +180,7 @@ func (tickets) Inputs(tk *ready.Ticket, buf []msg.Source) []msg.Source {
 
 func (ts tickets) Rebuild(tk *ready.Ticket) { ts.o.Apply(&job.Stall{Task: ts.ID(tk)}) }
 
-func (tickets) Fail(tk *ready.Ticket, why *raygo.Failure) { taskOf(tk).abort(why) }
+func (tickets) Fail(tk *ready.Ticket, why *model.Failure) { taskOf(tk).abort(why) }
 
 func (ts tickets) Award(tk *ready.Ticket, peer string, a *msg.Assigned) {
 	t := taskOf(tk)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -24,10 +24,10 @@ type copies struct {
 	g *Owners
 
 	// orders has the requests for each object that lacks copies.
-	orders map[raygo.ObjectID]*order
+	orders map[model.ObjectID]*order
 
 	// staged has, by task, the results whose orders are staged: see staging.go.
-	staged map[raygo.TaskID]map[raygo.ObjectID]bool
+	staged map[model.TaskID]map[model.ObjectID]bool
 
 	// timed is true while a timer is set to call retry.
 	timed bool
@@ -83,7 +83,7 @@ func hasSecondCopy(obj *job.Object) bool {
 
 // relay has this peer fetch a value that another could not, because the link between two peers may be down while both
 // reach the owner. A large value is worth that only if the failure says so.
-func (c *copies) relay(id raygo.ObjectID, why *raygo.Failure) {
+func (c *copies) relay(id model.ObjectID, why *model.Failure) {
 	self := c.g.cfg.Self
 	src, ok := c.sourceOf(id)
 	isHere := slices.Contains(src.Holders, self) || c.orders[id].to(self).counts(c.g.step.Now)

@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -12,7 +12,7 @@ const maxVisitors = 1 << 14
 
 // visit applies a ProxyAttach, if its actor has checkpoints. The proxy learns from its receipt
 // whether it has a visitor.
-func (o *Owner) visit(guest raygo.ProcID, v *msg.ProxyAttach) {
+func (o *Owner) visit(guest model.ProcID, v *msg.ProxyAttach) {
 	a := o.State.Actor(v.Actor)
 	switch {
 	case v.Begins && !a.Saves():
@@ -48,7 +48,7 @@ func (o *Owner) resumeVisitors() {
 // keepsCheckpoint reports whether the job takes a checkpoint that a task has sent. That of a proxy names its
 // visitor, and has its calls sent again when it restarts. This is of use only if the callers can outlive the
 // proxy, and safe only if each call waits for the log before it leaves.
-func (o *Owner) keepsCheckpoint(task raygo.TaskID) bool {
+func (o *Owner) keepsCheckpoint(task model.TaskID) bool {
 	if a := o.State.Actor(task); a == nil || !a.Options().IsProxy() {
 		return true
 	}
@@ -68,5 +68,5 @@ func (o *Owner) mustBeLogged(a msg.Answer) bool {
 		return false
 	}
 	p := o.State.Proc(n.Proc)
-	return n.Mode == raygo.WantLogged || p != nil && p.Visitor != 0
+	return n.Mode == model.WantLogged || p != nil && p.Visitor != 0
 }

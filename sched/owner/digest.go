@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -27,7 +27,7 @@ func (o *Owner) refusesChangedItem(peer string, m *msg.Yielded) bool {
 		return false
 	}
 	if !t.Settled {
-		o.task(t).abort(raygo.Fail(raygo.CodeApp, "it ran again, and its first %d items differ from those that it had "+
+		o.task(t).abort(model.Fail(model.CodeApp, "it ran again, and its first %d items differ from those that it had "+
 			"yielded, so its reader could miss or repeat items. Yield the same items in the same order (a set or a "+
 			"Go map has none). If the difference is harmless, set allow_changed_items=True, or "+
 			"raygo.AllowChangedItems() in Go", m.Outcome.Index+1))

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -58,8 +58,8 @@ type disk struct {
 // writes paces the requests to a disk.
 type writes struct {
 	// queue has those that are not sent yet, and sent those that are not answered.
-	queue []raygo.ObjectID
-	sent  map[raygo.ObjectID]bool
+	queue []model.ObjectID
+	sent  map[model.ObjectID]bool
 }
 
 // isSound reports whether the disk is likely to make a copy soon. It is false for nil.
@@ -159,7 +159,7 @@ func (d *disk) fill(w *writes, window int) {
 }
 
 // answered ends the write of an object. It reports whether there was one whose copy is still asked for.
-func (d *disk) answered(id raygo.ObjectID) bool {
+func (d *disk) answered(id model.ObjectID) bool {
 	wasSent := d.medium.sent[id] || d.large.sent[id]
 	delete(d.medium.sent, id)
 	delete(d.large.sent, id)
@@ -182,9 +182,9 @@ func (o *Owner) Saved(peer string, m *msg.Saved) {
 }
 
 // listed takes the list of all that the disk has.
-func (d *disk) listed(ids []raygo.ObjectID) {
+func (d *disk) listed(ids []model.ObjectID) {
 	o := d.s.o
-	has := make(map[raygo.ObjectID]bool, len(ids))
+	has := make(map[model.ObjectID]bool, len(ids))
 	for _, id := range ids {
 		has[id] = true
 		d.freeIfUnknown(id)
@@ -214,9 +214,9 @@ func (d *disk) reported(m *msg.Saved) {
 		}
 	}
 	// An object that was freed meanwhile cannot be fetched, and that is no fault of the disk.
-	isWanted := func(id raygo.ObjectID) bool { return d.s.isWanted(id) || o.copies.orders[id].isStaged() }
+	isWanted := func(id model.ObjectID) bool { return d.s.isWanted(id) || o.copies.orders[id].isStaged() }
 	if m.Problem != "" && (len(m.Gone) == 0 || slices.ContainsFunc(m.Gone, isWanted)) {
-		d.full = d.full || slices.ContainsFunc(m.Gone, func(id raygo.ObjectID) bool { return d.medium.sent[id] })
+		d.full = d.full || slices.ContainsFunc(m.Gone, func(id model.ObjectID) bool { return d.medium.sent[id] })
 		d.pause(m.Problem)
 	}
 	for _, id := range m.Gone {
@@ -233,7 +233,7 @@ func (d *disk) reported(m *msg.Saved) {
 }
 
 // freeIfUnknown deletes a file that the job does not count. It may be of a value that was made again since.
-func (d *disk) freeIfUnknown(id raygo.ObjectID) {
+func (d *disk) freeIfUnknown(id model.ObjectID) {
 	o := d.s.o
 	if id.Job() == o.State.ID && !o.countsOn(d.holder, id) {
 		o.free(job.Free{Peer: d.holder, Object: id})
@@ -246,7 +246,7 @@ func (d *disk) forgetRequests() {
 		for _, id := range slices.AppendSeq(w.queue, maps.Keys(w.sent)) {
 			d.s.o.copies.withdraw(id, d.holder)
 		}
-		*w = writes{sent: map[raygo.ObjectID]bool{}}
+		*w = writes{sent: map[model.ObjectID]bool{}}
 	}
 }
 
@@ -293,9 +293,9 @@ func (d *disk) changed() {
 }
 
 // FreeSaved has a peer delete the file of an object. If it is out of reach, its next list shows the file.
-func (o *Owner) FreeSaved(peer string, id raygo.ObjectID) {
+func (o *Owner) FreeSaved(peer string, id model.ObjectID) {
 	if d := o.copies.saves.disks[peer]; d != nil {
-		d.send(&msg.Save{Delete: []raygo.ObjectID{id}})
+		d.send(&msg.Save{Delete: []model.ObjectID{id}})
 	}
 }
 

@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/place"
@@ -19,12 +19,12 @@ type Dispatcher interface {
 	Len() int
 	Why() string
 	// Unschedulable is why tasks should fail and not wait; nil if they may find a place.
-	Unschedulable() *raygo.Failure
+	Unschedulable() *model.Failure
 
 	// Adopt says that a peer has a task which was awarded before this dispatcher knew the peer.
 	Adopt(peer string)
 	// Left says that a peer no longer has a task. r is its report; nil if there was none.
-	Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult)
+	Left(t *ready.Ticket, id model.TaskID, peer string, r *msg.TaskResult)
 	// Close forgets the class with its waiting tasks, because the job has ended here.
 	Close()
 }
@@ -42,7 +42,7 @@ type Rerouter interface {
 	// Refusals says which peers have refused and why, and how many they are.
 	Refusals() (text string, peers int)
 	// GiveUp follows a task's failure after all peers refused it. It fails those that wait in vain.
-	GiveUp(why *raygo.Failure)
+	GiveUp(why *model.Failure)
 }
 
 // Explainer is a Dispatcher whose tasks wait for different reasons.

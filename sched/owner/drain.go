@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -179,7 +179,7 @@ func (o *Owner) moveActor(a *job.Actor) {
 	}
 	if classOf(t).hasServingPeer() && o.bundlesHoldOnly(t, (*job.Actor).Saves) {
 		o.actor(a).moved = true
-		o.g.send(t.At, &msg.CreditTask{Task: t.ID, N: raygo.AskLastCheckpoint})
+		o.g.send(t.At, &msg.CreditTask{Task: t.ID, N: model.AskLastCheckpoint})
 	}
 }
 
@@ -188,8 +188,8 @@ func (o *Owner) moveActor(a *job.Actor) {
 func (o *Owner) restartRetired(t *job.Task) {
 	peer := t.At
 	report := &msg.TaskResult{
-		Task: t.ID, Award: t.Award, Status: raygo.StatusDied,
-		Failure: raygo.Fail(raygo.CodePeerDied, "its peer is leaving"),
+		Task: t.ID, Award: t.Award, Status: model.StatusDied,
+		Failure: model.Fail(model.CodePeerDied, "its peer is leaving"),
 	}
 	o.stop(&job.Stop{Peer: peer, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: true}})
 	if g := o.groupOf(t); g != nil && o.bundlesHoldOnly(t, func(a *job.Actor) bool { return a.Retired }) {

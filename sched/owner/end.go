@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,7 +14,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 	g, s := o.g, o.State
 	// The failure of a task that was still queued says why its class found no place. All other tasks
 	// share the failure under the key nil.
-	whys := map[*Class]msg.Value{nil: msg.Fail(raygo.Fail(raygo.CodeJobEnded, "job finished: %s", reason))}
+	whys := map[*Class]msg.Value{nil: msg.Fail(model.Fail(model.CodeJobEnded, "job finished: %s", reason))}
 	g.step.Out = slices.Grow(g.step.Out, s.Load.Calls)
 	o.endActors(reason)
 	o.endGroups(reason)
@@ -27,7 +27,7 @@ func (o *Owner) End(reason string) (stopping []msg.Cancelled) {
 			waitsIn = classOf(t)
 		}
 		if _, ok := whys[waitsIn]; !ok {
-			whys[waitsIn] = msg.Fail(raygo.Fail(raygo.CodeJobEnded,
+			whys[waitsIn] = msg.Fail(model.Fail(model.CodeJobEnded,
 				"job finished: %s; it was still waiting for resources: %s", reason, waitsIn.dispatcher.Why()))
 		}
 		r := &msg.Ended{}
@@ -64,9 +64,9 @@ func (o *Owner) openCancels() (answers []msg.Cancelled) {
 			continue
 		}
 		for _, a := range t.Cancel.Asked {
-			a.Outcome = raygo.CancelUnreachable
+			a.Outcome = model.CancelUnreachable
 			if t.At == o.g.cfg.Self {
-				a.Outcome = raygo.CancelStopped
+				a.Outcome = model.CancelStopped
 			}
 			if o.peerOf(a.Proc) == o.g.cfg.Self {
 				answers = append(answers, a)

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -25,7 +25,7 @@ func placedClass(t *job.Task) *place.Class {
 }
 
 // producer is the task that has yet to make an object, if bids place it; else nil.
-func (o *Owner) producer(id raygo.ObjectID) *task {
+func (o *Owner) producer(id model.ObjectID) *task {
 	t := o.State.Task(id.Task())
 	if placedClass(t) == nil {
 		return nil
@@ -106,7 +106,7 @@ func (ts tickets) Consumers(tk *ready.Ticket, buf []*ready.Ticket, limit int) []
 	return buf
 }
 
-func (ts tickets) Readers(id raygo.ObjectID) int {
+func (ts tickets) Readers(id model.ObjectID) int {
 	if obj := ts.o.State.Object(id); obj != nil {
 		return int(obj.TaskPins)
 	}

@@ -3,12 +3,12 @@ package owner
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestTheSearchForConsumersStopsAtItsLimit(t *testing.T) {
-	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b := newBench(t, nil, model.Options{NumReturns: 1})
 	source := b.submit(1)
 	for seq := range uint32(10) {
 		b.submit(2+seq, source.Object(0))
@@ -20,7 +20,7 @@ func TestTheSearchForConsumersStopsAtItsLimit(t *testing.T) {
 }
 
 func TestAWaitForManyResultsCostsPlacementNothing(t *testing.T) {
-	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b := newBench(t, nil, model.Options{NumReturns: 1})
 	want := &msg.Want{Proc: 1}
 	for seq := range uint32(maxAwaitedObjects + 1) {
 		want.Objects = append(want.Objects, b.submit(1+seq).Object(0))
@@ -31,10 +31,10 @@ func TestAWaitForManyResultsCostsPlacementNothing(t *testing.T) {
 }
 
 func TestTheSearchAmongChildrenCanStopAtTheYoungest(t *testing.T) {
-	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b := newBench(t, nil, model.Options{NumReturns: 1})
 	parent := b.submit(1)
 	for seq := range uint32(3) {
-		b.class.Submit(&msg.Submit{Task: raygo.NewTaskID(jobID, 1, 2+seq), Class: 1, Proc: 1, Parent: parent})
+		b.class.Submit(&msg.Submit{Task: model.NewTaskID(jobID, 1, 2+seq), Class: 1, Proc: 1, Parent: parent})
 	}
 	var first uint32
 	for child := range b.o.State.Task(parent).Children {
@@ -47,9 +47,9 @@ func TestTheSearchAmongChildrenCanStopAtTheYoungest(t *testing.T) {
 }
 
 func TestAnOwnerWithoutALogExpectsNothingOfItsOwnPeer(t *testing.T) {
-	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b := newBench(t, nil, model.Options{NumReturns: 1})
 	b.o.Join(2, "a")
-	unknown := raygo.NewTaskID(jobID, 2, 1).Object(0)
+	unknown := model.NewTaskID(jobID, 2, 1).Object(0)
 	if task := b.o.State.Task(b.submit(1, unknown)); task != nil {
 		t.Error("a task waits for an argument that nobody has")
 	}

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -74,6 +74,6 @@ func (o *Owner) noteLasting(r *msg.Submit) {
 	if parent := o.State.Task(r.Parent); parent != nil && !parent.Lasts {
 		return
 	}
-	maps.DeleteFunc(o.lasting, func(id raygo.ProcID, _ bool) bool { return o.State.Proc(id) == nil })
+	maps.DeleteFunc(o.lasting, func(id model.ProcID, _ bool) bool { return o.State.Proc(id) == nil })
 	o.lasting[r.Proc] = true
 }

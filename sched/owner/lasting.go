@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 )
 
@@ -14,7 +14,7 @@ func (o *Owner) lastingObjects() func(*job.Object) bool {
 	if o.Mode().AllLasts() || driver == nil {
 		return func(*job.Object) bool { return true }
 	}
-	var open []raygo.ObjectID
+	var open []model.ObjectID
 	for t := range s.Tasks {
 		if t.Lasts {
 			open = append(append(open, t.Deps...), t.Pins...)

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -145,7 +145,7 @@ func (o *Owner) takes(n int64, wasPrivate bool) bool {
 }
 
 func (o *Owner) noRoom() msg.Value {
-	return msg.Fail(raygo.Fail(raygo.CodeStoreFull,
+	return msg.Fail(model.Fail(model.CodeStoreFull,
 		"this job has %d bytes of small values at peer %s, whose limit for all jobs is %d: release some",
 		o.State.Load.Values, o.g.cfg.Self, o.g.cfg.MaxValues))
 }
@@ -171,7 +171,7 @@ func (o *Owner) admit(outs []msg.Outcome, wasPrivate bool) []msg.Outcome {
 // halt is a process that is to make no calls.
 type halt struct {
 	owner *Owner
-	proc  raygo.ProcID
+	proc  model.ProcID
 
 	// task is the task that made the call at which the process was halted. It is nil for a driver.
 	task *job.Task
@@ -196,13 +196,13 @@ func (o *Owner) halt(r *msg.Submit) {
 }
 
 // Halted reports whether a process is to make no calls now.
-func (o *Owner) Halted(proc raygo.ProcID) bool {
+func (o *Owner) Halted(proc model.ProcID) bool {
 	return slices.ContainsFunc(o.g.halts, func(h halt) bool { return h.proc == proc })
 }
 
 // TellLimits tells a process what it may send. Limits are no fact of the job, so they wait for no
 // commit.
-func (o *Owner) TellLimits(proc raygo.ProcID) {
+func (o *Owner) TellLimits(proc model.ProcID) {
 	p := o.State.Proc(proc)
 	if p != nil && p.IsVisitor() { // Mailboxes count a guest's calls under its visitor's ID.
 		p = o.State.Proc(p.Guest)

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -92,7 +92,7 @@ func (t *task) takeLoaded(holder string, v msg.Value) {
 	o.giveTo(t, holder)
 	t.memo = loaded
 	o.Report(holder, &msg.TaskResult{
-		Task: s.ID, Award: s.Award, Status: raygo.StatusOK, Started: t.Sent, Outcomes: []msg.Outcome{{Value: v}},
+		Task: s.ID, Award: s.Award, Status: model.StatusOK, Started: t.Sent, Outcomes: []msg.Outcome{{Value: v}},
 	})
 	// The holder's core learns of the object by this request, which moves no bytes. It needs to know for a later owner.
 	if obj := o.State.Object(v.Store); obj != nil && obj.IsAt(holder) {
@@ -112,7 +112,7 @@ func (o *Owner) takeConfirmation(peer string, r *msg.TaskResult) *msg.TaskResult
 	}
 	t := o.task(state)
 	t.memo, t.miss = unasked, &cacheMiss{confirmed: r.Outcomes[0].Value.Bytes}
-	return &msg.TaskResult{Task: r.Task, Award: r.Award, Status: raygo.StatusNotStarted}
+	return &msg.TaskResult{Task: r.Task, Award: r.Award, Status: model.StatusNotStarted}
 }
 
 // askCachesAgain repeats the lookups of the tasks that still wait for a place.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -14,7 +14,7 @@ import (
 // would be taken. In doubt they stay.
 
 // madeGroup is a group, and the call or the constructor that has asked for it.
-type madeGroup struct{ id, call raygo.TaskID }
+type madeGroup struct{ id, call model.TaskID }
 
 // noteGroup ties a new group to the actor with checkpoints that has asked for it, if there is one.
 func (o *Owner) noteGroup(r *msg.Submit) {
@@ -39,7 +39,7 @@ func (o *Owner) noteGroup(r *msg.Submit) {
 
 // runsAgain reports whether a restart now would repeat a call from a state that knows nothing of it. The
 // items of a generator have reached its caller, and an attempt that raised an error has left a checkpoint.
-func (a *actor) runsAgain(call raygo.TaskID) bool {
+func (a *actor) runsAgain(call model.TaskID) bool {
 	if a.state.Checkpoint == nil {
 		return true
 	}
@@ -61,7 +61,7 @@ func (a *actor) undoUnsaved() {
 	why := fmt.Sprintf("%s, which created it, has restarted from a state that does not have it", a.state)
 	saved := a.state.InCheckpoint()
 	for _, child := range a.state.Children() {
-		if child.Death != nil || saved[child.ID.Object(raygo.HandleIndex)] {
+		if child.Death != nil || saved[child.ID.Object(model.HandleIndex)] {
 			continue
 		}
 		isForgotten := a.isAfterCheckpoint(child.Created) && !child.IsHandedOut()
@@ -85,7 +85,7 @@ func (a *actor) undoUnsaved() {
 // kill ends an actor and its process at once.
 func (o *Owner) kill(a *job.Actor, why string) {
 	t := a.Creation()
-	o.task(t).abort(raygo.Fail(raygo.CodeActorDied, "%s", why))
+	o.task(t).abort(model.Fail(model.CodeActorDied, "%s", why))
 	o.after(0, func() { // It follows the abort's own order to stop, which would let running calls finish.
 		if t.At != "" {
 			o.stop(&job.Stop{Peer: t.At, StopTask: msg.StopTask{Task: t.ID, Award: t.Award, Force: true}})
@@ -119,10 +119,10 @@ func (a *actor) resumeOffspring() {
 
 // parentForJob returns the parent under which an actor lives as long as its job has use for it. That is none,
 // unless its creator outlives the program. Then it is the oldest of the actors from which that one descends.
-func (o *Owner) parentForJob(parent raygo.TaskID) raygo.TaskID {
+func (o *Owner) parentForJob(parent model.TaskID) model.TaskID {
 	t := o.State.Task(parent)
 	if t == nil || !t.Lasts {
-		return raygo.TaskID{}
+		return model.TaskID{}
 	}
 	for a := t.Actor(); a != nil && a.Death == nil; a = o.State.Actor(a.Creator) {
 		parent = a.ID

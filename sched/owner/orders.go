@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -102,7 +102,7 @@ func (d *order) maker() string {
 }
 
 // order finds or makes the order for an object.
-func (c *copies) order(id raygo.ObjectID) *order {
+func (c *copies) order(id model.ObjectID) *order {
 	if c.orders[id] == nil {
 		c.orders[id] = &order{}
 	}
@@ -110,12 +110,12 @@ func (c *copies) order(id raygo.ObjectID) *order {
 }
 
 // withdraw forgets the request to one holder.
-func (c *copies) withdraw(id raygo.ObjectID, holder string) {
+func (c *copies) withdraw(id model.ObjectID, holder string) {
 	c.withdrawIf(id, func(k ask) bool { return k.peer == holder })
 }
 
 // withdrawIf forgets some of an object's requests, and its order with the last.
-func (c *copies) withdrawIf(id raygo.ObjectID, isOver func(ask) bool) {
+func (c *copies) withdrawIf(id model.ObjectID, isOver func(ask) bool) {
 	if d := c.orders[id]; d != nil {
 		d.asks = slices.DeleteFunc(d.asks, isOver)
 		if len(d.asks) == 0 && !d.isStaged() {
@@ -125,7 +125,7 @@ func (c *copies) withdrawIf(id raygo.ObjectID, isOver func(ask) bool) {
 }
 
 // note records a request to a peer, in the place of any earlier one.
-func (c *copies) note(id raygo.ObjectID, peer string, state askState, wait time.Duration) {
+func (c *copies) note(id model.ObjectID, peer string, state askState, wait time.Duration) {
 	d := c.order(id)
 	d.forget(peer)
 	d.asks = append(d.asks, ask{peer: peer, link: c.g.peers[peer], state: state, until: c.g.step.Now.Add(wait)})
@@ -235,7 +235,7 @@ func (c *copies) choose(d *order, src *msg.Source, keepers []string) (best strin
 
 // addsSite returns a test for whether a peer would give an object with replicas its second site. The owner can tell
 // only its own site from all others.
-func (c *copies) addsSite(d *order, id raygo.ObjectID, keepers []string) func(peer string) bool {
+func (c *copies) addsSite(d *order, id model.ObjectID, keepers []string) func(peer string) bool {
 	obj, sites := c.o.State.Object(id), c.g.step.Sites
 	if d.isStaged() || obj == nil || obj.Copies == nil || obj.Copies.Wanted < 2 {
 		return func(string) bool { return false }
@@ -277,7 +277,7 @@ func (c *copies) stores(size uint64, except string) (n int) {
 
 // Copied handles a peer's report that it has a copy. The copy counts as one that will not be evicted if
 // the peer was asked for it.
-func (o *Owner) Copied(peer string, id raygo.ObjectID) {
+func (o *Owner) Copied(peer string, id model.ObjectID) {
 	d := o.copies.orders[id]
 	k := d.to(peer)
 	defer o.backups.changed(id, true)
@@ -305,7 +305,7 @@ func isOnlyLineage(obj *job.Object) bool {
 }
 
 // Dropped handles a peer's report that it has no copy, or could not make one.
-func (o *Owner) Dropped(peer string, id raygo.ObjectID) {
+func (o *Owner) Dropped(peer string, id model.ObjectID) {
 	c := &o.copies
 	k := c.orders[id].to(peer)
 	if k != nil && c.orders[id].isStaged() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/internal/gang"
 	"github.com/raygo/raygo/sched/internal/slab"
@@ -77,7 +77,7 @@ type Owner struct {
 
 	// full lists, for each process, the actors whose mailboxes it has filled. The process must not
 	// call them until it is told otherwise.
-	full map[raygo.ProcID][]raygo.TaskID
+	full map[model.ProcID][]model.TaskID
 
 	// links numbers the current link of each peer that has sent its Inventory on it. A peer has no
 	// entry from the loss of a link until its next Inventory. Calls that were awarded under one
@@ -86,7 +86,7 @@ type Owner struct {
 
 	// lasting has the processes at other peers that may outlive the job's program. Their answers
 	// always wait for the log: see noteLasting.
-	lasting map[raygo.ProcID]bool
+	lasting map[model.ProcID]bool
 
 	// absent has the peers whose link has ended and that are still waited for. A peer leaves it
 	// with its next Inventory, or when it is given up.
@@ -99,8 +99,8 @@ type Owner struct {
 
 	// fostered has the unfinished tasks that direct calls have made, by that parent, and cancels the cancels that wait
 	// for an inquiry, by their task: see published.go.
-	fostered map[raygo.TaskID]map[*task]bool
-	cancels  map[raygo.TaskID][]*job.Cancel
+	fostered map[model.TaskID]map[*task]bool
+	cancels  map[model.TaskID][]*job.Cancel
 	paths    msg.Paths
 	backlog  backlog
 
@@ -109,7 +109,7 @@ type Owner struct {
 	lagging   []*actor
 
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
-	unfetched map[raygo.ObjectID]time.Time
+	unfetched map[model.ObjectID]time.Time
 
 	// uncommitted counts the checkpoints and visits of detached actors that the log has yet to commit. They
 	// outlive the program, so meanwhile even its own results wait.
@@ -141,15 +141,15 @@ const maxResults = 1 << 12
 // state's classes and calls Resume.
 func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log) *Owner {
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
-	o.full, o.links, o.absent = map[raygo.ProcID][]raygo.TaskID{}, map[string]uint64{}, map[string]bool{}
-	o.unfetched, o.lasting = map[raygo.ObjectID]time.Time{}, map[raygo.ProcID]bool{}
-	o.copies = copies{o: o, g: g, orders: map[raygo.ObjectID]*order{}, saves: newSaves(o)}
-	o.copies.staged = map[raygo.TaskID]map[raygo.ObjectID]bool{}
+	o.full, o.links, o.absent = map[model.ProcID][]model.TaskID{}, map[string]uint64{}, map[string]bool{}
+	o.unfetched, o.lasting = map[model.ObjectID]time.Time{}, map[model.ProcID]bool{}
+	o.copies = copies{o: o, g: g, orders: map[model.ObjectID]*order{}, saves: newSaves(o)}
+	o.copies.staged = map[model.TaskID]map[model.ObjectID]bool{}
 	o.backups, o.backlog = newBackups(o), newBacklog()
 	o.Gangs = gang.New(g.step, gangHost{o}, state.ID, g.cfg.Self, term)
 	g.owners = append(g.owners, o)
 	o.putOff = map[*msg.Want]bool{}
-	o.fostered, o.cancels = map[raygo.TaskID]map[*task]bool{}, map[raygo.TaskID][]*job.Cancel{}
+	o.fostered, o.cancels = map[model.TaskID]map[*task]bool{}, map[model.TaskID][]*job.Cancel{}
 	o.Apply(&job.Elect{Peer: g.cfg.Self, Term: term})
 	o.share()
 	return o
@@ -252,7 +252,7 @@ func (o *Owner) act(result job.Result) {
 		o.stop(r)
 	case *job.Cancelled:
 		if t := o.task(r.Task); t.stray != 0 || t.inherited && o.log.MayHaveStrays() {
-			r.Answer.Outcome = raygo.CancelUnreachable // An earlier owner's attempt may still run (law 8).
+			r.Answer.Outcome = model.CancelUnreachable // An earlier owner's attempt may still run (law 8).
 		}
 		o.tell(&r.Answer)
 	case job.ItemAwaited:
@@ -343,7 +343,7 @@ func (o *Owner) endsWithOwner(peer string) bool {
 }
 
 // peerOf returns the peer at which a process is attached, or this peer if that is not known.
-func (o *Owner) peerOf(id raygo.ProcID) string {
+func (o *Owner) peerOf(id model.ProcID) string {
 	if p := o.State.Proc(id); p != nil && p.Peer != "" {
 		return p.Peer
 	}
@@ -377,7 +377,7 @@ func (o *Owner) warnOnce(warned *bool, format string, args ...any) {
 }
 
 // Join attaches a process at a peer.
-func (o *Owner) Join(proc raygo.ProcID, peer string) {
+func (o *Owner) Join(proc model.ProcID, peer string) {
 	o.Apply(&job.Join{Proc: proc, Peer: peer})
 	if o.inline != 0 || o.isOverdrawn {
 		o.TellLimits(proc)
@@ -445,7 +445,7 @@ func (o *Owner) watchUse(unused int) {
 		switch {
 		case !s.DriverLeft, s.Load.Calls+o.backlog.calls+s.KeptAlive() > 0, slices.ContainsFunc(s.Procs(), program):
 			o.watchUse(0)
-		case s.Kept > 0 && s.Expire == raygo.DefaultExpiry:
+		case s.Kept > 0 && s.Expire == model.DefaultExpiry:
 			o.watchUse(0)
 		case unused < expiryChecks:
 			o.watchUse(unused + 1)

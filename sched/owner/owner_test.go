@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/job"
@@ -23,7 +23,7 @@ type bench struct {
 	log   []byte
 	held  []func()
 	told  []msg.Answer
-	freed []raygo.ObjectID
+	freed []model.ObjectID
 }
 
 func (b *bench) Append(e job.Entry)               { b.log = job.Append(b.log, e) }
@@ -33,11 +33,11 @@ func (b *bench) MayHaveStrays() bool              { return false }
 func (b *bench) IsReplaceable() bool              { return false }
 func (b *bench) Serves(string) bool               { return true }
 func (b *bench) Tell(_ string, a msg.Answer)      { b.told = append(b.told, a) }
-func (b *bench) Free(_ string, id raygo.ObjectID) { b.freed = append(b.freed, id) }
-func (b *bench) Open(raygo.JobID, string)         {}
-func (b *bench) Expire(raygo.JobID, string)       {}
-func (b *bench) Vacate(raygo.JobID)               {}
-func (b *bench) CanMove(raygo.JobID) bool         { return false }
+func (b *bench) Free(_ string, id model.ObjectID) { b.freed = append(b.freed, id) }
+func (b *bench) Open(model.JobID, string)         {}
+func (b *bench) Expire(model.JobID, string)       {}
+func (b *bench) Vacate(model.JobID)               {}
+func (b *bench) CanMove(model.JobID) bool         { return false }
 func (b *bench) Introduce(string, msg.ClassID)    {}
 func (b *bench) Order(string, msg.Message)        {}
 func (b *bench) Later(f func())                   { b.Hold(f) }
@@ -48,10 +48,10 @@ func (b *bench) commit() {
 	}
 }
 
-var jobID = raygo.JobID{1}
+var jobID = model.JobID{1}
 
 // newBench takes over the job of a log, or starts one.
-func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
+func newBench(t *testing.T, log []byte, opts model.Options) *bench {
 	b := &bench{step: msg.Step{Now: time.Unix(1, 0), Rand: rand.New(rand.NewPCG(1, 0))}}
 	state := job.New(jobID)
 	if err := state.Replay(log); err != nil {
@@ -82,14 +82,14 @@ func newBench(t *testing.T, log []byte, opts raygo.Options) *bench {
 	return b
 }
 
-func (b *bench) submit(seq uint32, deps ...raygo.ObjectID) raygo.TaskID {
-	id := raygo.NewTaskID(jobID, 1, seq)
+func (b *bench) submit(seq uint32, deps ...model.ObjectID) model.TaskID {
+	id := model.NewTaskID(jobID, 1, seq)
 	b.class.Submit(&msg.Submit{Task: id, Proc: 1, Deps: deps})
 	return id
 }
 
 // give awards a task to peer b as the placer would, and returns the report of its success.
-func (b *bench) give(id raygo.TaskID) *msg.TaskResult {
+func (b *bench) give(id model.TaskID) *msg.TaskResult {
 	var a msg.Assigned
 	tk := &b.o.task(b.o.State.Task(id)).Ticket
 	b.class.dispatcher.Remove(tk)
@@ -110,13 +110,13 @@ func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
 		{name: "a caller that ends with the owner", caller: "a", early: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := newBench(t, nil, raygo.DefaultOptions())
+			b := newBench(t, nil, model.DefaultOptions())
 			b.o.State.Apply(&job.Start{Detached: c.detached}, nil)
 			b.o.Join(2, c.caller)
-			id := raygo.NewTaskID(jobID, 2, 1)
+			id := model.NewTaskID(jobID, 2, 1)
 			b.class.Submit(&msg.Submit{Task: id, Proc: 2})
 			b.o.Report("b", b.give(id))
-			b.o.Request(&msg.Release{Proc: 2, Objects: []raygo.ObjectID{id.Object(0)}})
+			b.o.Request(&msg.Release{Proc: 2, Objects: []model.ObjectID{id.Object(0)}})
 			if len(b.told) != c.early || len(b.freed) > 0 {
 				t.Fatalf("before the commit: told %v, freed %v", b.told, b.freed)
 			}
@@ -129,12 +129,12 @@ func TestWhatCannotBeTakenBackWaitsForTheLog(t *testing.T) {
 }
 
 func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
-	first := newBench(t, nil, raygo.DefaultOptions())
+	first := newBench(t, nil, model.DefaultOptions())
 	running := first.give(first.submit(1))
 	first.submit(2)
 	first.submit(3, running.Task.Object(0))
 
-	next := newBench(t, first.log, raygo.DefaultOptions())
+	next := newBench(t, first.log, model.DefaultOptions())
 	if pending, ready := next.class.Counts(); pending != 3 || ready != 1 {
 		t.Fatalf("%d unfinished and %d ready, want 3 and 1", pending, ready)
 	}
@@ -144,7 +144,7 @@ func TestTheNextOwnerNeedsOnlyTheLog(t *testing.T) {
 	}
 }
 func TestAKnownResultOfAnotherAwardIsNotTaken(t *testing.T) {
-	opts := raygo.DefaultOptions()
+	opts := model.DefaultOptions()
 	opts.Memoize = true
 	b := newBench(t, nil, opts)
 	id := b.submit(1)
@@ -157,7 +157,7 @@ func TestAKnownResultOfAnotherAwardIsNotTaken(t *testing.T) {
 }
 
 func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
-	opts := raygo.DefaultOptions()
+	opts := model.DefaultOptions()
 	opts.PendingTimeout = time.Hour
 	b := newBench(t, nil, opts)
 	for seq := range uint32(3000) {
@@ -170,15 +170,15 @@ func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
 
 // Law 8: an attempt that the log does not know runs until its executor reports its end.
 func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
-	for ended, want := range map[bool]raygo.CancelOutcome{
-		false: raygo.CancelUnreachable, true: raygo.CancelNeverStarted,
+	for ended, want := range map[bool]model.CancelOutcome{
+		false: model.CancelUnreachable, true: model.CancelNeverStarted,
 	} {
-		first := newBench(t, nil, raygo.Options{})
+		first := newBench(t, nil, model.Options{})
 		id := first.submit(1)
-		b := newBench(t, first.log, raygo.Options{})
+		b := newBench(t, first.log, model.Options{})
 		b.o.Inventory("b", &msg.Inventory{Tasks: []msg.Mark{{Task: id, Award: 7}}, Last: true})
 		if ended {
-			b.o.Report("b", &msg.TaskResult{Task: id, Award: 7, Status: raygo.StatusCancelled})
+			b.o.Report("b", &msg.TaskResult{Task: id, Award: 7, Status: model.StatusCancelled})
 		}
 		b.o.Request(&msg.Cancel{Proc: 1, Task: id})
 		b.commit()
@@ -190,7 +190,7 @@ func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
 
 // A former owner refuses the job while its own run of it ends. A call's answer waits for the copy.
 func TestAStagedCopyGoesElsewhereWhenItsPeerRefusesTheJob(t *testing.T) {
-	b := newBench(t, nil, raygo.DefaultOptions())
+	b := newBench(t, nil, model.DefaultOptions())
 	for _, peer := range []string{"c", "d"} {
 		b.o.g.PeerUp(&msg.PeerUp{Peer: peer})
 		b.o.g.peers[peer].offers = true

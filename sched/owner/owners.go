@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -21,17 +21,17 @@ type Host interface {
 	// Order gives a peer a message about its private calls or routes.
 	Order(peer string, m msg.Message)
 	// Free has a peer delete the bytes of an object.
-	Free(peer string, id raygo.ObjectID)
+	Free(peer string, id model.ObjectID)
 	// Open makes a job known to another peer, unless it is.
-	Open(id raygo.JobID, peer string)
+	Open(id model.JobID, peer string)
 	// Introduce tells another peer about a class, unless it knows it.
 	Introduce(peer string, class msg.ClassID)
 	// CanMove reports whether another peer could take a job over.
-	CanMove(id raygo.JobID) bool
+	CanMove(id model.JobID) bool
 	// Vacate ends a job that has nothing left to host.
-	Vacate(id raygo.JobID)
+	Vacate(id model.JobID)
 	// Expire ends a detached job that nobody uses.
-	Expire(id raygo.JobID, why string)
+	Expire(id model.JobID, why string)
 }
 
 // Owners has the Owner of each job that this peer owns, and what they share. It is not safe for
@@ -148,7 +148,7 @@ func (g *Owners) PeerUp(e *msg.PeerUp) {
 			}
 		}
 	}
-	p.offers, p.hasCPU = e.Totals != nil, e.Totals[raygo.CPU] > 0
+	p.offers, p.hasCPU = e.Totals != nil, e.Totals[model.CPU] > 0
 	g.shared = true
 	for _, o := range g.owners {
 		o.share()

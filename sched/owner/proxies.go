@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 )
 
 // keepProxy keeps a driver's calls of another job's actor in order when the driver attaches again. Its peer makes a new
 // proxy for each connection, and two proxies would race each other. So if the earlier proxy still has calls of that
 // driver, the later calls are redirected to it.
-func (o *Owner) keepProxy(e *job.Submit, method *raygo.MethodOptions) {
+func (o *Owner) keepProxy(e *job.Submit, method *model.MethodOptions) {
 	isFirstAttachment := method.Caller == 0 && e.Proc.Gave(e.Task)
 	if isFirstAttachment || len(e.Nested) == 0 {
 		return
@@ -24,17 +24,17 @@ func (o *Owner) keepProxy(e *job.Submit, method *raygo.MethodOptions) {
 	if proxy.route == nil {
 		proxy.route = o.proxyInUse(called, cmp.Or(method.Caller, o.State.Giver(e.Task)))
 		if proxy.route != called { // It would otherwise end with its last call.
-			o.Apply(&job.Borrow{Proc: e.Proc, Objects: []raygo.ObjectID{proxy.route.ID.Object(raygo.HandleIndex)}})
+			o.Apply(&job.Borrow{Proc: e.Proc, Objects: []model.ObjectID{proxy.route.ID.Object(model.HandleIndex)}})
 		}
 	}
 	if proxy.route != called && proxy.route.Death == nil {
 		e.Nested = slices.Clone(e.Nested)
-		e.Nested[0] = proxy.route.ID.Object(raygo.HandleIndex)
+		e.Nested[0] = proxy.route.ID.Object(model.HandleIndex)
 	}
 }
 
 // proxyInUse returns the proxy of the same actor that has unfinished calls of a caller, or else the given proxy.
-func (o *Owner) proxyInUse(proxy *job.Actor, caller raygo.ProcID) *job.Actor {
+func (o *Owner) proxyInUse(proxy *job.Actor, caller model.ProcID) *job.Actor {
 	isCallers := func(t *job.Task) bool {
 		return t.Class().Options.Method.Caller == caller || caller.Gave(t.ID)
 	}

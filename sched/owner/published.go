@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -49,7 +49,7 @@ func (o *Owner) recordSample(from string, sample *msg.Sample, c *msg.PastCall, s
 	}
 	e := &msg.Ended{
 		Task: c.Task, Parent: c.Parent, Job: o.State.ID, Function: sample.Function, Needs: &sample.Needs,
-		Depth: int(c.Depth), Peer: peer, PID: c.PID, State: raygo.Finished, Failure: c.Failure, Final: true,
+		Depth: int(c.Depth), Peer: peer, PID: c.PID, State: model.Finished, Failure: c.Failure, Final: true,
 		Created: msg.When(c.Created + skew), Ended: msg.When(c.Ended + skew), Keeper: peer,
 	}
 	if c.Actor != nil {
@@ -59,7 +59,7 @@ func (o *Owner) recordSample(from string, sample *msg.Sample, c *msg.PastCall, s
 		e.Started = e.Ended.Add(-c.Run)
 	}
 	if c.Failure.Kind != msg.None {
-		e.State = raygo.Failed
+		e.State = model.Failed
 	}
 	o.g.step.Emit(e)
 }
@@ -164,18 +164,18 @@ func (t *task) adopt(r *msg.Submit) (interrupted *job.Task) {
 // uses up one of the retries for errors.
 func (t *task) interrupt() {
 	s := t.state
-	why := raygo.Fail(raygo.CodeActorUnavailable, "%s has restarted, and the call may or may not have run", s.Actor())
+	why := model.Fail(model.CodeActorUnavailable, "%s has restarted, and the call may or may not have run", s.Actor())
 	if s.Actor().Crash != nil {
 		why = s.Actor().Unavailable("the call may or may not have run")
 	}
 	why.TaskID, why.Function = s.ID.String(), t.class.state.Function
 	t.class.o.Report(s.At, &msg.TaskResult{
-		Task: s.ID, Award: s.Award, Status: raygo.StatusRetry, Outcomes: []msg.Outcome{{Value: msg.Fail(why)}},
+		Task: s.ID, Award: s.Award, Status: model.StatusRetry, Outcomes: []msg.Outcome{{Value: msg.Fail(why)}},
 	})
 }
 
 // awardOf returns the award that a peer means. Its private attempts do not know theirs.
-func (o *Owner) awardOf(peer string, task raygo.TaskID, award uint32) uint32 {
+func (o *Owner) awardOf(peer string, task model.TaskID, award uint32) uint32 {
 	if award != msg.FirstAward && award != msg.UnclaimedAward {
 		return award
 	}
@@ -186,7 +186,7 @@ func (o *Owner) awardOf(peer string, task raygo.TaskID, award uint32) uint32 {
 }
 
 // foster notes the true parent of a task that the state has under that parent's actor.
-func (t *task) foster(parent raygo.TaskID) {
+func (t *task) foster(parent model.TaskID) {
 	o := t.class.o
 	if o.fostered[parent] == nil {
 		o.fostered[parent] = map[*task]bool{}
@@ -204,7 +204,7 @@ func (t *task) unfoster() {
 }
 
 // fosteredBy returns the unfinished tasks that a direct call has made before it was published, by ID.
-func (o *Owner) fosteredBy(parent raygo.TaskID) (children []*task) {
+func (o *Owner) fosteredBy(parent model.TaskID) (children []*task) {
 	for t := range o.fostered[parent] {
 		children = append(children, t)
 	}
@@ -224,7 +224,7 @@ func (t *task) cancelLateChild(child *task) {
 		}
 		o.Apply(&job.Cancel{
 			Proc: id.Proc(), Calls: []msg.Span{{From: id.Seq(), To: id.Seq() + 1}},
-			Why: raygo.Fail(raygo.CodeCancelled, "it was cancelled"),
+			Why: model.Fail(model.CodeCancelled, "it was cancelled"),
 		})
 	})
 }
@@ -240,7 +240,7 @@ func (o *Owner) put(r *msg.Put) {
 	case known == nil:
 		o.applyAll(job.Expect(r.Object, r.Proc))
 	case !known.IsExpected():
-		o.Apply(&job.Borrow{Proc: r.Proc, Objects: []raygo.ObjectID{r.Object}})
+		o.Apply(&job.Borrow{Proc: r.Proc, Objects: []model.ObjectID{r.Object}})
 		return
 	}
 	e := job.Put(*r)
@@ -255,9 +255,9 @@ func (o *Owner) put(r *msg.Put) {
 }
 
 // keeperOf returns the process to whose peer a task or a put may be private, or nil.
-func (o *Owner) keeperOf(id raygo.TaskID, asker raygo.ProcID) *job.Proc {
+func (o *Owner) keeperOf(id model.TaskID, asker model.ProcID) *job.Proc {
 	s := o.State
-	if id.Job() != s.ID || id.Seq() >= raygo.SeqLimit || id.Proc() == asker || s.Task(id) != nil {
+	if id.Job() != s.ID || id.Seq() >= model.SeqLimit || id.Proc() == asker || s.Task(id) != nil {
 		return nil
 	}
 	p := s.Proc(s.Giver(id))
@@ -280,9 +280,9 @@ func (o *Owner) mayKeepPrivate(peer string) bool {
 
 // expect makes records for the objects that a process names, and that may be private to another. Their refs have
 // travelled as text. The process then waits as for any object without a value, while the other's peer is asked.
-func (o *Owner) expect(asker raygo.ProcID, ids []raygo.ObjectID) {
+func (o *Owner) expect(asker model.ProcID, ids []model.ObjectID) {
 	for _, id := range ids {
-		if id.Index() >= raygo.MaxYields || o.State.CanRefer(id) {
+		if id.Index() >= model.MaxYields || o.State.CanRefer(id) {
 			continue
 		}
 		if p := o.keeperOf(id.Task(), asker); p != nil {
@@ -308,12 +308,12 @@ func (o *Owner) inquireAgain(peer string) {
 // answered ends an inquiry. What the peer has not published by now does not exist.
 func (o *Owner) answered(r *msg.Put) {
 	if obj := o.State.Object(r.Object); obj != nil && obj.IsExpected() {
-		why := msg.Fail(raygo.Fail(raygo.CodeObjectFreed, "object %s was released, or is of another job", r.Object))
+		why := msg.Fail(model.Fail(model.CodeObjectFreed, "object %s was released, or is of another job", r.Object))
 		if whole := o.State.Object(r.Object.Task().Object(0)); whole != nil && whole.Value.Kind == msg.Failed {
 			why = whole.Value // The parts of a result that has failed have no records of their own.
 		}
 		o.Apply(&job.Put{Object: r.Object, Proc: r.Proc, Value: why})
-		o.Apply(&job.Release{Proc: r.Proc, Objects: []raygo.ObjectID{r.Object}})
+		o.Apply(&job.Release{Proc: r.Proc, Objects: []model.ObjectID{r.Object}})
 	}
 	waiting := o.cancels[r.Object.Task()]
 	delete(o.cancels, r.Object.Task())
@@ -328,7 +328,7 @@ func (o *Owner) putsOffCancel(e *job.Cancel) bool {
 	if p == nil {
 		return false
 	}
-	giveUp := func() { o.tell(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: raygo.CancelUnreachable}) }
+	giveUp := func() { o.tell(&msg.Cancelled{Proc: e.Proc, Request: e.Request, Outcome: model.CancelUnreachable}) }
 	if len(o.cancels) >= maxCancels {
 		o.g.step.Reached[msg.BoundPrivate]++
 		giveUp()

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -48,7 +48,7 @@ func (o *Owner) canRebuild(obj *job.Object, peer string) bool {
 
 // judgeArguments follows a call's lineage back to values that outlast a peer.
 func (o *Owner) judgeArguments(call *job.Call, peer string) verdict {
-	found, ancestors, seen := rebuildable, 0, map[raygo.TaskID]bool{}
+	found, ancestors, seen := rebuildable, 0, map[model.TaskID]bool{}
 	generation := []*job.Call{call}
 	for range maxGenerations {
 		var parents []*job.Call

@@ -1,7 +1,7 @@
 package owner
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/place"
@@ -19,10 +19,10 @@ func isRefusal(r *msg.TaskResult) bool {
 	if r.Failure == nil {
 		return false
 	}
-	if r.Status == raygo.StatusDied {
-		return r.Failure.Code == raygo.CodeSetup
+	if r.Status == model.StatusDied {
+		return r.Failure.Code == model.CodeSetup
 	}
-	return r.Status == raygo.StatusFailed || r.Status == raygo.StatusRetry
+	return r.Status == model.StatusFailed || r.Status == model.StatusRetry
 }
 
 // rewriteRefusal rewrites a refusal into the entry for the log. If no task of the class can run anywhere, it
@@ -37,14 +37,14 @@ func (o *Owner) rewriteRefusal(e *job.End) (hopeless Rerouter) {
 	if !ok {
 		return nil
 	}
-	why := place.Refusal{Peer: e.Peer, Reason: e.Failure.Message, NoWorker: e.Status == raygo.StatusDied}
+	why := place.Refusal{Peer: e.Peer, Reason: e.Failure.Message, NoWorker: e.Status == model.StatusDied}
 	elsewhere := router.Refuse(&t.Ticket, why)
 	switch {
 	case elsewhere:
-		e.Status, e.Failure, e.Outcomes = raygo.StatusNotStarted, nil, nil
+		e.Status, e.Failure, e.Outcomes = model.StatusNotStarted, nil, nil
 	case why.NoWorker:
 		if text, peers := router.Refusals(); peers > 1 {
-			e.Failure = raygo.Fail(raygo.CodeSetup, "every peer that could run it has refused: %s", text)
+			e.Failure = model.Fail(model.CodeSetup, "every peer that could run it has refused: %s", text)
 		}
 		return router
 	}

@@ -3,7 +3,7 @@ package owner
 import (
 	"math"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -55,7 +55,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 	for _, t := range o.State.GivenTo(peer) {
 		switch credit, streams := t.Credit(); {
 		case !has[msg.Mark{Task: t.ID, Award: t.Award}]:
-			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusNotStarted})
+			o.Report(peer, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: model.StatusNotStarted})
 		case t.Cancel != nil || t.Settled:
 			again := msg.StopTask{Task: t.ID, Award: t.Award, Force: o.task(t).killed == t.Award}
 			o.stop(&job.Stop{Peer: peer, StopTask: again, Grace: true})
@@ -87,7 +87,7 @@ func (o *Owner) noteStray(held msg.Mark) {
 // may have stopped the attempt for a cancel that was lost with it. The task would then run again, which it must not if
 // it has no retries, or if a checkpoint keeps what it has changed. An actor that was stopped counts as crashed.
 func (o *Owner) restoreCancel(peer string, r *msg.TaskResult) {
-	if r.Status != raygo.StatusCancelled || r.Cancel != raygo.CancelStopped {
+	if r.Status != model.StatusCancelled || r.Cancel != model.CancelStopped {
 		return
 	}
 	t := o.State.Awarded(r.Task, r.Award)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -21,7 +21,7 @@ const maxDrops = 1 << 16
 // processes bound the routes and the requests.
 type routes struct {
 	// granted has each caller's latest route, which may be open. Those of ended processes go when it has pruneAt.
-	granted map[raygo.ProcID]msg.Route
+	granted map[model.ProcID]msg.Route
 	pruneAt int
 
 	// requests wait for their grant, at most one for each process. drops wait to be sent.
@@ -109,10 +109,10 @@ func (o *Owner) openRoute(state *job.Actor, m *msg.RouteRequest) {
 func (a *actor) note(route msg.Route) {
 	r := &a.routes
 	if r.granted == nil {
-		r.granted = map[raygo.ProcID]msg.Route{}
+		r.granted = map[model.ProcID]msg.Route{}
 	}
 	if len(r.granted) >= r.pruneAt {
-		maps.DeleteFunc(r.granted, func(caller raygo.ProcID, _ msg.Route) bool { return a.o.State.Proc(caller) == nil })
+		maps.DeleteFunc(r.granted, func(caller model.ProcID, _ msg.Route) bool { return a.o.State.Proc(caller) == nil })
 		r.pruneAt = max(2*len(r.granted), 64)
 	}
 	r.granted[route.Proc] = route

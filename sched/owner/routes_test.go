@@ -3,17 +3,17 @@ package owner
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestAnActorForgetsTheRoutesOfProcessesThatHaveEnded(t *testing.T) {
 	const living = 1
-	state := job.New(raygo.JobID{1})
+	state := job.New(model.JobID{1})
 	state.Apply(&job.Join{Proc: living, Peer: "a"}, nil)
 	a := &actor{o: &Owner{State: state}}
-	for proc := range raygo.ProcID(1000) {
+	for proc := range model.ProcID(1000) {
 		a.note(msg.Route{ID: uint64(proc), Proc: proc})
 	}
 	if granted := a.routes.granted; len(granted) > 100 || granted[living].Proc != living {

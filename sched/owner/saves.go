@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -28,12 +28,12 @@ type saves struct {
 	begun bool
 
 	// wanted has the objects that must be saved, and where.
-	wanted map[raygo.ObjectID]safety
+	wanted map[model.ObjectID]safety
 
 	// unclassified has the stored objects of which classify has yet to decide whether they must be saved, and
 	// when that is due. classifyAll makes it check every stored object, which is necessary at first and whenever
 	// lineage has lost an argument. timed is true while the timer for classify is set.
-	unclassified map[raygo.ObjectID]time.Time
+	unclassified map[model.ObjectID]time.Time
 	classifyAll  bool
 	timed        bool
 
@@ -55,18 +55,18 @@ type saves struct {
 
 // copyAt names the copy of an object on one peer's disk.
 type copyAt struct {
-	object raygo.ObjectID
+	object model.ObjectID
 	peer   string
 }
 
 func newSaves(o *Owner) saves {
 	return saves{
-		o: o, wanted: map[raygo.ObjectID]safety{}, unclassified: map[raygo.ObjectID]time.Time{},
+		o: o, wanted: map[model.ObjectID]safety{}, unclassified: map[model.ObjectID]time.Time{},
 		disks: map[string]*disk{}, pending: map[copyAt]bool{},
 	}
 }
 
-func (s *saves) isWanted(id raygo.ObjectID) bool { return s.wanted[id] != inStores }
+func (s *saves) isWanted(id model.ObjectID) bool { return s.wanted[id] != inStores }
 
 func (s *saves) hasLog(peer string) bool {
 	return peer == s.o.g.cfg.Self || slices.Contains(s.voters, peer)
@@ -179,7 +179,7 @@ func (s *saves) review(obj *job.Object) {
 }
 
 // classifyLater gives an object its own classifyAfter, whenever the timer is next due for others.
-func (s *saves) classifyLater(id raygo.ObjectID) {
+func (s *saves) classifyLater(id model.ObjectID) {
 	if _, waits := s.unclassified[id]; !waits {
 		s.unclassified[id] = s.o.g.step.Now.Add(classifyAfter)
 	}
@@ -197,7 +197,7 @@ func (s *saves) classifyIn(d time.Duration) {
 }
 
 // takeDue removes the unclassified objects that are due, and returns them by ID. It sets the timer for the others.
-func (s *saves) takeDue() (ids []raygo.ObjectID) {
+func (s *saves) takeDue() (ids []model.ObjectID) {
 	next := classifyAfter
 	for id, due := range s.unclassified {
 		if left := due.Sub(s.o.g.step.Now); left > 0 {
@@ -303,7 +303,7 @@ func (s *saves) isUnderWay(obj *job.Object) bool {
 }
 
 // record enters a disk's new copy into the job's state. It counts as safe once that is committed.
-func (s *saves) record(id raygo.ObjectID, d *disk) {
+func (s *saves) record(id model.ObjectID, d *disk) {
 	at := copyAt{id, d.peer}
 	s.pending[at] = true
 	s.o.Copied(d.holder, id)
@@ -340,7 +340,7 @@ type Unsaved struct {
 
 // Unsaved counts the irreplaceable objects that are not yet on two peers that stay, or on the only one.
 // With a process, it counts only what that one put, and the results of its calls.
-func (o *Owner) Unsaved(proc raygo.ProcID) (u Unsaved) {
+func (o *Owner) Unsaved(proc model.ProcID) (u Unsaved) {
 	s := &o.copies.saves
 	if !s.begun {
 		return Unsaved{Want: 1}

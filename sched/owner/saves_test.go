@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 )
 
 func TestAResultIsNotSavedEarlyBecauseAnOlderOneIsDue(t *testing.T) {
-	b := newBench(t, nil, raygo.Options{NumReturns: 1})
+	b := newBench(t, nil, model.Options{NumReturns: 1})
 	b.o.Apply(&job.Start{Detached: true})
 	b.o.Keepers([]string{"b"})
 	pass := func(d time.Duration) {
 		b.step.Now = b.step.Now.Add(d)
 		b.step.Fire()
 	}
-	result := func(seq uint32) raygo.ObjectID {
+	result := func(seq uint32) model.ObjectID {
 		report := b.give(b.submit(seq))
 		report.Outcomes[0].Value.Size = 1 << 20
 		b.o.Report("b", report)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -23,7 +23,7 @@ func (c *copies) stage(result msg.Source, maker, reader string, where safety) (e
 		d.staged = &msg.Source{Object: id, Size: result.Size, Format: result.Format, Holders: []string{maker}}
 		d.asks = nil // They were for a lost value of the same object.
 		if c.staged[id.Task()] == nil {
-			c.staged[id.Task()] = map[raygo.ObjectID]bool{}
+			c.staged[id.Task()] = map[model.ObjectID]bool{}
 		}
 		c.staged[id.Task()][id] = true
 	}
@@ -58,7 +58,7 @@ func (c *copies) stageOnDisks(d *order, keepers []string) (enough bool) {
 
 // unstage ends the staging of a result. Its copies enter the job's state if the result has, and are deleted otherwise:
 // the task may run again, and give other bytes.
-func (c *copies) unstage(id raygo.ObjectID) {
+func (c *copies) unstage(id model.ObjectID) {
 	d, obj := c.orders[id], c.o.State.Object(id)
 	delete(c.orders, id)
 	delete(c.staged[id.Task()], id)
@@ -90,7 +90,7 @@ func (c *copies) isStillThere(k ask) bool {
 }
 
 // attemptEnded ends the staging of a task's results.
-func (c *copies) attemptEnded(task raygo.TaskID) {
+func (c *copies) attemptEnded(task model.TaskID) {
 	if results := c.staged[task]; results != nil {
 		for _, id := range slices.SortedFunc(maps.Keys(results), job.ByObjectID) {
 			c.unstage(id)
@@ -106,7 +106,7 @@ func (c *copies) freed(f job.Free) {
 }
 
 // sourceOf says where the bytes of an object or of a staged result are. It reports false if there are none.
-func (c *copies) sourceOf(id raygo.ObjectID) (msg.Source, bool) {
+func (c *copies) sourceOf(id model.ObjectID) (msg.Source, bool) {
 	if d := c.orders[id]; d.isStaged() {
 		return *d.staged, true
 	}
@@ -118,7 +118,7 @@ func (c *copies) sourceOf(id raygo.ObjectID) (msg.Source, bool) {
 
 // countsOn reports whether the job needs a peer to keep an object's bytes: as a copy that the state
 // lists, as a result that does not count yet, or as the staged copy of such a result.
-func (o *Owner) countsOn(peer string, id raygo.ObjectID) bool {
+func (o *Owner) countsOn(peer string, id model.ObjectID) bool {
 	obj, t, d := o.State.Object(id), o.State.Task(id.Task()), o.copies.orders[id]
 	return (obj != nil && obj.IsAt(peer)) || (t != nil && t.Unsafe && t.At == peer) ||
 		(d.isStaged() && (d.maker() == peer || d.to(peer) != nil))

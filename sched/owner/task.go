@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -58,7 +58,7 @@ type task struct {
 	isAdopted, endedPrivately bool
 
 	// trueParent is set while the state has the task under the actor of its parent: see foster.
-	trueParent *raygo.TaskID
+	trueParent *model.TaskID
 }
 
 // task returns the owner's record of a task, and makes it if need be.
@@ -100,7 +100,7 @@ func (t *task) enqueue(front bool) {
 			t.later(limit, t.pendingTimeout)
 		}
 	case limit > 0 && time.Duration(now-t.Since) >= limit: // its timer found it at an executor
-		t.abort(raygo.Fail(raygo.CodePendingTimeout,
+		t.abort(model.Fail(model.CodePendingTimeout,
 			"it was not scheduled within %s: it was queued behind other tasks at a peer, which returned it", limit))
 		return
 	}
@@ -134,12 +134,12 @@ func readsStored(t *job.Task) bool {
 // pendingTimeout is a timer. It fails the task unless that has been placed.
 func (t *task) pendingTimeout() {
 	if o := t.class.o; !o.View(t.state).Placed() {
-		t.abort(raygo.Fail(raygo.CodePendingTimeout, "it was not scheduled within %s: %s",
+		t.abort(model.Fail(model.CodePendingTimeout, "it was not scheduled within %s: %s",
 			t.class.state.Options.PendingTimeout, o.Why(t.state)))
 	}
 }
 
-func (t *task) abort(why *raygo.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
+func (t *task) abort(why *model.Failure) { t.class.o.Apply(&job.Abort{Task: t.state.ID, Why: *why}) }
 
 // retry puts a task back among the ready ones, after a wait.
 func (t *task) retry(wait time.Duration) {
@@ -192,9 +192,9 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 		own := *r
 		own.Award, r = award, &own
 		if t := o.State.Task(r.Task); t != nil {
-			hasRun := r.Status != raygo.StatusNotStarted
+			hasRun := r.Status != model.StatusNotStarted
 			o.task(t).isRecorded = hasRun && peer == o.g.cfg.Self
-			o.task(t).endedPrivately = hasRun && wasPrivate && r.Status != raygo.StatusDied
+			o.task(t).endedPrivately = hasRun && wasPrivate && r.Status != model.StatusDied
 		}
 	}
 	r = o.takeConfirmation(peer, r)
@@ -216,7 +216,7 @@ func (o *Owner) Report(peer string, r *msg.TaskResult) {
 	if _, state := msg.CutCheckpoint(r.Outcomes); state != nil {
 		e.Time = o.g.step.Now.UnixNano()
 	}
-	if r.Failure != nil && r.Failure.Code == raygo.CodeStoreFull {
+	if r.Failure != nil && r.Failure.Code == model.CodeStoreFull {
 		if t := o.State.Awarded(r.Task, r.Award); t != nil {
 			router, ok := classOf(t).dispatcher.(Rerouter)
 			e.Elsewhere = ok && router.StoreFull(peer)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -83,16 +83,16 @@ func (g *Owners) Present(peer string, m *msg.Present) {
 
 // endRoll ends a peer's roll call. present are the tasks that it has named, and none if it has not
 // answered. Those that it should have besides are tried elsewhere, and the peer is distrusted.
-func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
+func (g *Owners) endRoll(p *peer, present []model.TaskID, why string) {
 	answered := p.overdue != p.roll
 	p.roll = 0
-	has := make(map[raygo.TaskID]bool, len(present))
+	has := make(map[model.TaskID]bool, len(present))
 	for _, id := range present {
 		has[id] = true
 	}
 	absent := slices.DeleteFunc(p.called, func(m msg.Mark) bool { return has[m.Task] })
 	p.called = nil
-	lost := raygo.Fail(raygo.CodePeerDied, "%s", why)
+	lost := model.Fail(model.CodePeerDied, "%s", why)
 	for _, o := range g.owners {
 		isStillThere := func(m msg.Mark) bool { return o.State.Awarded(m.Task, m.Award) != nil }
 		// GivenTo reads the tasks of all peers, so it is spared while nothing is amiss.
@@ -102,7 +102,7 @@ func (g *Owners) endRoll(p *peer, present []raygo.TaskID, why string) {
 		for _, t := range o.State.GivenTo(p.id) {
 			if t.At == p.id && !has[t.ID] && !t.Unsafe && o.task(t).leftBefore(p.rollAt) {
 				o.distrust(p, why, answered)
-				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: raygo.StatusDied, Failure: lost})
+				o.Report(p.id, &msg.TaskResult{Task: t.ID, Award: t.Award, Status: model.StatusDied, Failure: lost})
 			}
 		}
 	}

@@ -3,7 +3,7 @@ package owner
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,7 +18,7 @@ const maxProceed = 4096
 func (o *Owner) isReplaceable() bool { return o.Mode().HasLog() && o.log.IsReplaceable() }
 
 // mustRunOnce reports whether a second attempt that the job does not know of would break a promise.
-func mustRunOnce(opts *raygo.Options) bool {
+func mustRunOnce(opts *model.Options) bool {
 	return opts.MaxRetries == 0 || opts.Actor != nil || opts.MaxConcurrent > 0 || msg.IsScript(opts)
 }
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -32,15 +32,15 @@ func (o *Owner) View(t *job.Task) executor.TaskView {
 		a, runs := o.here.Attempt(t.ID)
 		v.State, v.PID, v.Worker, v.Started, v.Given = a.State, a.PID, a.Worker, a.Started, a.Started
 		if !runs { // Its report waits for copies.
-			v.State = raygo.SubmittedToWorker
+			v.State = model.SubmittedToWorker
 		}
 	case t.At != "":
-		v.State, v.Peer, v.Given = raygo.SubmittedToWorker, t.At, msg.When(notes.Sent)
+		v.State, v.Peer, v.Given = model.SubmittedToWorker, t.At, msg.When(notes.Sent)
 		if notes.isAdopted {
 			v.Keeper = t.At
 		}
 	case notes.Queued() || cl.backingOff[notes]:
-		v.State = raygo.PendingNodeAssignment
+		v.State = model.PendingNodeAssignment
 	}
 	return v
 }

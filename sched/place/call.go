@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -68,7 +68,7 @@ func (cl *Class) callForBids() {
 	ask = cl.sample(ask)
 	pl.rounds++
 	r := &round{id: pl.rounds, want: min(cl.unbound(), msg.MaxWant), began: pl.step.Now, from: map[*peer]bool{}}
-	if cl.opts.Strategy.Kind == raygo.StrategyPack {
+	if cl.opts.Strategy.Kind == model.StrategyPack {
 		r.want = msg.MaxWant // who has room for most is to be known
 	}
 	cl.asking = r
@@ -284,5 +284,5 @@ func (cl *Class) awaitsBids() bool {
 // needsAllBids reports whether the strategy has to know all offers before it chooses.
 func (cl *Class) needsAllBids() bool {
 	k := cl.opts.Strategy.Kind
-	return k == raygo.StrategySpread || k == raygo.StrategyPack || cl.opts.Strategy.Prefer != ""
+	return k == model.StrategySpread || k == model.StrategyPack || cl.opts.Strategy.Prefer != ""
 }

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // many adds peers of four CPUs, so that only a sample is asked.
 func (r *rig) many() {
 	for i := range 100 {
-		r.pl.PeerUp(&msg.PeerUp{Peer: fmt.Sprint("p", i), Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
+		r.pl.PeerUp(&msg.PeerUp{Peer: fmt.Sprint("p", i), Totals: map[string]model.Quantity{model.CPU: 4 * model.Unit}})
 	}
 }
 
@@ -34,7 +34,7 @@ func sent[M msg.Message](r *rig) (peers []string) {
 }
 
 func TestWhoIsInASample(t *testing.T) {
-	room := map[string]raygo.Quantity{raygo.CPU: raygo.Unit}
+	room := map[string]model.Quantity{model.CPU: model.Unit}
 	for name, c := range map[string]struct {
 		set   func(r *rig)
 		asked int
@@ -49,7 +49,7 @@ func TestWhoIsInASample(t *testing.T) {
 			r.pl.PeerLoads(&msg.PeerLoads{List: []msg.PeerLoad{{Peer: "b", Free: room}, {Peer: "a"}, {Peer: "gone"}}})
 		}, 3},
 	} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		r.many()
 		r.push(1)
 		c.set(r)
@@ -60,7 +60,7 @@ func TestWhoIsInASample(t *testing.T) {
 }
 
 func TestGossipAddsNobodyWhereManyHaveRoom(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	for _, p := range r.pl.peerOrder {
 		p.free = p.totals
@@ -72,7 +72,7 @@ func TestGossipAddsNobodyWhereManyHaveRoom(t *testing.T) {
 }
 
 func TestRoundsPauseAndStandingCallsAreCalledOff(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	r.push(1)
 	sent[*msg.Call](r) // briefly
@@ -90,7 +90,7 @@ func TestRoundsPauseAndStandingCallsAreCalledOff(t *testing.T) {
 }
 
 func TestARoundDoesNotWaitForAPeerThatIsGone(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	r.bid("a", 1, 0)
@@ -102,8 +102,8 @@ func TestARoundDoesNotWaitForAPeerThatIsGone(t *testing.T) {
 }
 
 func TestARoundWaitsLongerForWhoHoldsTheArguments(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
-	r.define(raygo.Options{CPU: raygo.Unit, Actor: &raygo.ActorOptions{}})
+	r := newRig(t, 4, model.Strategy{})
+	r.define(model.Options{CPU: model.Unit, Actor: &model.ActorOptions{}})
 	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"b"}})
 	r.expect("-", "Call:a Call:b")
 	r.bid("a", 1, 0)
@@ -114,7 +114,7 @@ func TestARoundWaitsLongerForWhoHoldsTheArguments(t *testing.T) {
 }
 
 func TestAnOverdueClassClaimsUntilItHasAPlace(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(2)
 	r.expect("- -", "Call:a Call:b")
 	r.bid("a", 0, 1)
@@ -137,7 +137,7 @@ func TestAnOverdueClassClaimsUntilItHasAPlace(t *testing.T) {
 
 // running has one task of 10 ms run at peer a, while its call stands there.
 func running(t *testing.T, set func(r *rig)) *rig {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.cl.mean = 10 * ms
 	set(r)
 	r.push(9)
@@ -157,14 +157,14 @@ func TestWhatIsSentAhead(t *testing.T) {
 	r := running(t, func(*rig) {})
 	r.expect(two, "Assign:a")
 	back := r.tasks[1]
-	r.cl.Left(&back.Ticket, back.id, "a", &msg.TaskResult{Status: raygo.StatusNotStarted})
+	r.cl.Left(&back.Ticket, back.id, "a", &msg.TaskResult{Status: model.StatusNotStarted})
 	back.fate = "-"
 	r.cl.Push(&back.Ticket, true)
 	r.expect(one, "") // it would only come back again
 }
 
 func TestAFarPeerGetsTheEndOfALongQueue(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.distance("b", 100*ms, 0)
 	r.cl.mean = 2 * time.Second // eight run at a time near by, so the next task waits 250 ms, and the last 750
 	r.push(3)
@@ -175,7 +175,7 @@ func TestAFarPeerGetsTheEndOfALongQueue(t *testing.T) {
 }
 
 func TestASampleHasThePreferredPeers(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{Prefer: "zone=z"})
+	r := newRig(t, 4, model.Strategy{Prefer: "zone=z"})
 	r.many()
 	r.label("b", "z")
 	r.push(1)
@@ -185,7 +185,7 @@ func TestASampleHasThePreferredPeers(t *testing.T) {
 }
 
 func TestASmallClusterIsAskedWhole(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.label("c", "z")
 	r.push(1)
 	r.expect("-", "Call:a Call:b Call:c")
@@ -193,10 +193,10 @@ func TestASmallClusterIsAskedWhole(t *testing.T) {
 
 func TestEnoughOffersEndARoundUnlessAHolderIsSilent(t *testing.T) {
 	for want, inputs := range map[string][]msg.Source{"a": nil, "-": {{Size: 1 << 30, Holders: []string{"d"}}}} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		r.label("c", "z")
 		r.label("d", "z")
-		r.define(raygo.Options{CPU: raygo.Unit, Actor: &raygo.ActorOptions{}})
+		r.define(model.Options{CPU: model.Unit, Actor: &model.ActorOptions{}})
 		r.push(1, inputs...)
 		r.expect("-", "Call:a Call:b Call:c Call:d")
 		r.bid("a", 1, 0)
@@ -210,7 +210,7 @@ func TestEnoughOffersEndARoundUnlessAHolderIsSilent(t *testing.T) {
 }
 
 func TestRoundsTeachHowLongAndHowManyToAsk(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	r.push(1)
 	for _, p := range sent[*msg.Call](r) {
@@ -225,7 +225,7 @@ func TestRoundsTeachHowLongAndHowManyToAsk(t *testing.T) {
 }
 
 func TestShortTasksPauseBrieflyBetweenRounds(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	r.cl.mean = ms
 	r.push(1)
@@ -245,7 +245,7 @@ func TestShortTasksPauseBrieflyBetweenRounds(t *testing.T) {
 }
 
 func TestABriefCallSoonRunsOut(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	r.push(1)
 	to := r.cl.targets[r.pl.peers[sent[*msg.Call](r)[0]]]
@@ -256,7 +256,7 @@ func TestABriefCallSoonRunsOut(t *testing.T) {
 }
 
 func TestAPauseEndsWithAStep(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.cl.nextCall = r.step.Now.Add(7 * ms)
 	r.expect("-", "")
@@ -266,7 +266,7 @@ func TestAPauseEndsWithAStep(t *testing.T) {
 }
 
 func TestAClaimJoinsTheOpenRound(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	r.cl.claim()
@@ -276,7 +276,7 @@ func TestAClaimJoinsTheOpenRound(t *testing.T) {
 }
 
 func TestAnOfferInHandNeedsNoCall(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.cl.targetAt(r.pl.peers["a"])
 	r.cl.Stand("a", msg.Stand{Slots: 1})
 	r.push(1)
@@ -284,7 +284,7 @@ func TestAnOfferInHandNeedsNoCall(t *testing.T) {
 }
 
 func TestTheLastAssignEndsTheCall(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(2)
 	r.expect("- -", "Call:a Call:b")
 	r.cl.Remove(&r.tasks[1].Ticket)
@@ -296,7 +296,7 @@ func TestTheLastAssignEndsTheCall(t *testing.T) {
 }
 
 func TestOffersGoBackWhenTheTasksHaveGone(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.many()
 	r.push(1)
 	r.cl.backoff = backoffFirst // so that its calls are not brief
@@ -312,7 +312,7 @@ func TestOffersGoBackWhenTheTasksHaveGone(t *testing.T) {
 }
 
 func TestTheNextTaskIsDescribed(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.tasks[0].Reads = true
 	if next := r.cl.Next(); !next.Reads {
@@ -333,7 +333,7 @@ func TestNothingIsRecalledThatHasStarted(t *testing.T) {
 
 // starved has a class in a large cluster whose first round has brought nothing. It returns the peers of
 // the second round, which is open.
-func starved(t *testing.T, s raygo.Strategy) (*rig, []string) {
+func starved(t *testing.T, s model.Strategy) (*rig, []string) {
 	r := newRig(t, 4, s)
 	r.many()
 	r.push(8)
@@ -348,11 +348,11 @@ func starved(t *testing.T, s raygo.Strategy) (*rig, []string) {
 	return nil, nil
 }
 
-func TestASampleWithoutRoomIsFollowedByAnother(t *testing.T) { starved(t, raygo.Strategy{}) }
+func TestASampleWithoutRoomIsFollowedByAnother(t *testing.T) { starved(t, model.Strategy{}) }
 
 func TestAnOfferIsTakenDuringARoundWhileRoomIsShort(t *testing.T) {
-	for kind, want := range map[raygo.StrategyKind]int{raygo.StrategyDefault: 1, raygo.StrategyPack: 0} {
-		r, asked := starved(t, raygo.Strategy{Kind: kind})
+	for kind, want := range map[model.StrategyKind]int{model.StrategyDefault: 1, model.StrategyPack: 0} {
+		r, asked := starved(t, model.Strategy{Kind: kind})
 		r.bid(asked[0], 1, 0.75)
 		if got := sent[*msg.Assign](r); len(got) != want {
 			t.Errorf("strategy %v: %v got tasks, want %d", kind, got, want)
@@ -361,7 +361,7 @@ func TestAnOfferIsTakenDuringARoundWhileRoomIsShort(t *testing.T) {
 }
 
 func TestASlotThatFallsFreeSaysNothingOfTheAnswerTime(t *testing.T) {
-	r, asked := starved(t, raygo.Strategy{})
+	r, asked := starved(t, model.Strategy{})
 	r.step.Now = r.step.Now.Add(answerFirst * 3 / 2)
 	r.bid(asked[0], 1, 0.75)
 	if r.pl.answerTime != answerFirst {
@@ -382,7 +382,7 @@ func TestWhoIsAskedAgainAfterAllCallsStood(t *testing.T) {
 		"the calls run out": {func(r *rig) { r.step.Now = r.step.Now.Add(msg.StandFor) }, 2},
 		"a peer comes":      {func(r *rig) { r.label("c", "z") }, 1},
 	} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		r.push(2)
 		r.expect("- -", "Call:a Call:b")
 		r.cl.unasked()
@@ -394,7 +394,7 @@ func TestWhoIsAskedAgainAfterAllCallsStood(t *testing.T) {
 }
 
 func TestALeaseThatHasRunOutIsNotWalkedAgain(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	for _, id := range []string{"a", "b"} {
 		r.step.Now = r.step.Now.Add(leaseTrust)
 		r.cl.targetAt(r.pl.peers[id])

@@ -3,7 +3,7 @@ package place
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
@@ -20,9 +20,9 @@ func (cl *Class) choose(t *ready.Ticket, fits bool) (best *target) {
 	pl := cl.pl
 	fits = fits && !cl.passesOver(&pl.self, fits)
 	switch cl.opts.Strategy.Kind {
-	case raygo.StrategySpread:
+	case model.StrategySpread:
 		return cl.chooseSpread(t, fits)
-	case raygo.StrategyPack:
+	case model.StrategyPack:
 		return cl.choosePack(fits)
 	}
 	if cl.opts.Strategy.Prefer != "" {
@@ -85,7 +85,7 @@ func (cl *Class) choosePack(fits bool) (best *target) {
 			continue
 		}
 		used := to.bid.Used
-		if total := p.totals[raygo.CPU]; total > 0 {
+		if total := p.totals[model.CPU]; total > 0 {
 			used = max(used, float64(cl.opts.CPU)*float64(to.inflight)/float64(total))
 		}
 		if used > most {

@@ -4,14 +4,14 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
-var spread = raygo.Strategy{Kind: raygo.StrategySpread}
+var spread = model.Strategy{Kind: model.StrategySpread}
 
 func TestTiesAreBrokenAtRandom(t *testing.T) {
-	for _, s := range []raygo.Strategy{{}, spread} {
+	for _, s := range []model.Strategy{{}, spread} {
 		won := map[string]int{}
 		for seed := range uint64(20) {
 			r := newRig(t, 4, s)
@@ -31,13 +31,13 @@ func TestTiesAreBrokenAtRandom(t *testing.T) {
 
 // Each of these would start here without a call if it were not spread.
 func TestWhatIsSpread(t *testing.T) {
-	for name, o := range map[string]raygo.Options{
+	for name, o := range map[string]model.Options{
 		"SPREAD":               oneCPU(spread),
-		"labels that spread":   oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z", Spread: true}),
-		"an actor without CPU": {Actor: &raygo.ActorOptions{}},
+		"labels that spread":   oneCPU(model.Strategy{Kind: model.StrategyLabels, Selector: "zone=z", Spread: true}),
+		"an actor without CPU": {Actor: &model.ActorOptions{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t, 0, raygo.Strategy{})
+			r := newRig(t, 0, model.Strategy{})
 			r.label("a", "z")
 			r.label("b", "z")
 			r.define(o)
@@ -83,7 +83,7 @@ func TestSpreadComesBackWhenItsWaitEnds(t *testing.T) {
 }
 
 func TestPackAsksForAllRoomAndCountsWhatItHasSent(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{Kind: raygo.StrategyPack})
+	r := newRig(t, 4, model.Strategy{Kind: model.StrategyPack})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	if r.cl.asking.want != msg.MaxWant {
@@ -98,7 +98,7 @@ func TestPackAsksForAllRoomAndCountsWhatItHasSent(t *testing.T) {
 }
 
 func TestThisPeerMayBeAmongThePreferred(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{Prefer: "zone=z"})
+	r := newRig(t, 0, model.Strategy{Prefer: "zone=z"})
 	r.pl.self.labels = map[string]string{"zone": "z"}
 	r.push(1)
 	if got := r.cl.choosePreferred(&r.tasks[0].Ticket, true); got != &r.cl.here {
@@ -107,14 +107,14 @@ func TestThisPeerMayBeAmongThePreferred(t *testing.T) {
 }
 
 func TestWhatNeedsNoCPUStartsOnABusyOwner(t *testing.T) {
-	r := newRig(t, 3, raygo.Strategy{})
-	r.define(raygo.Options{})
+	r := newRig(t, 3, model.Strategy{})
+	r.define(model.Options{})
 	r.push(1)
 	r.expect("self", "")
 }
 
 func TestATaskWaitsWhileNoWorkerMayBeStarted(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.noWorker = true
 	r.push(1)
 	r.expect("-", "")
@@ -136,8 +136,8 @@ func TestDecisionsCanBeLeftOut(t *testing.T) {
 }
 
 func TestAClaimEndsWhenItsPeerDrains(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
-	r.define(raygo.Options{CPU: 4 * raygo.Unit})
+	r := newRig(t, 4, model.Strategy{})
+	r.define(model.Options{CPU: 4 * model.Unit})
 	r.push(2)
 	sent[*msg.Call](r)
 	r.pass(overdueAfter)

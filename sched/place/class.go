@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -15,7 +15,7 @@ type Owner interface {
 	Graph
 
 	// ID names a task.
-	ID(t *ready.Ticket) raygo.TaskID
+	ID(t *ready.Ticket) model.TaskID
 	// Inputs appends the sizes and holders of a task's stored arguments to buf.
 	Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source
 	// ParentAt is the peer that runs the task which made this one; "" if there is none.
@@ -27,7 +27,7 @@ type Owner interface {
 	// Award gives a task to a peer, which may be this one, and fills in what that peer is told.
 	Award(t *ready.Ticket, peer string, a *msg.Assigned)
 	// Fail takes back a task that can run nowhere.
-	Fail(t *ready.Ticket, why *raygo.Failure)
+	Fail(t *ready.Ticket, why *model.Failure)
 }
 
 // Home is the executor on this machine, for one class.
@@ -69,9 +69,9 @@ type Class struct {
 	owner    Owner
 	home     Home
 	id       msg.ClassID
-	job      raygo.JobID
+	job      model.JobID
 	function string
-	opts     raygo.Options
+	opts     model.Options
 
 	// builds are the platforms that the job's program was built for. If it is empty, the program
 	// runs on all.
@@ -237,11 +237,11 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	cl.entry = rank.Entry{Demand: cl, Share: share, Priority: cl.opts.Priority}
 	cl.size, cl.uses = rank.Size(&cl.opts), uses
 	cl.selector, cl.others = msg.Selectors(&cl.opts.Strategy)
-	cl.selects = cl.opts.Strategy.Kind == raygo.StrategyLabels
+	cl.selects = cl.opts.Strategy.Kind == model.StrategyLabels
 	if cl.selects && cl.opts.Strategy.Spread {
-		cl.opts.Strategy.Kind = raygo.StrategySpread
+		cl.opts.Strategy.Kind = model.StrategySpread
 	}
-	asked := cl.opts.Strategy.Kind == raygo.StrategySpread
+	asked := cl.opts.Strategy.Kind == model.StrategySpread
 	spreadIdleActors(&cl.opts)
 	cl.joinTallies(asked)
 	cl.joinPlan()
@@ -274,27 +274,27 @@ func (cl *Class) Close() {
 }
 
 // Unschedulable is why tasks of the class should fail and not wait; nil if they may find a place.
-func (cl *Class) Unschedulable() *raygo.Failure {
+func (cl *Class) Unschedulable() *model.Failure {
 	switch {
 	case cl.confined != nil:
 		return cl.confined.Never
 	case !cl.Refused():
 	case cl.never:
-		return raygo.Fail(raygo.CodeUnschedulable, "%s", cl.refused)
+		return model.Fail(model.CodeUnschedulable, "%s", cl.refused)
 	case cl.affineToNobody():
 		return unmetAffinity(cl.opts.Strategy.Peer, "which is not there")
-	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == raygo.StrategyAffinity && !cl.opts.Strategy.Soft:
+	case cl.pl.cfg.Alone && cl.opts.Strategy.Kind == model.StrategyAffinity && !cl.opts.Strategy.Soft:
 		return unmetAffinity(cl.pl.cfg.Self, "but "+cl.refused)
 	case cl.affineToUnfit():
 		return unmetAffinity(cl.opts.Strategy.Peer, "which "+cl.affinePeer().whyUnfit(&cl.opts))
 	case cl.pl.cfg.Alone:
-		return raygo.Fail(raygo.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
+		return model.Fail(model.CodeUnschedulable, "%s; this peer is private: no other can join it", cl.refused)
 	}
 	return nil
 }
 
-func unmetAffinity(peer, why string) *raygo.Failure {
-	return raygo.Fail(raygo.CodeUnschedulable, "its affinity is to peer %s, %s", peer, why).For(raygo.ReasonAffinity)
+func unmetAffinity(peer, why string) *model.Failure {
+	return model.Fail(model.CodeUnschedulable, "its affinity is to peer %s, %s", peer, why).For(model.ReasonAffinity)
 }
 
 // Push adds a ready task, behind those of its depth or in front of them.
@@ -324,7 +324,7 @@ func (cl *Class) Remove(t *ready.Ticket) {
 func (cl *Class) Len() int { return cl.queue.Len() + cl.pooled.Len() + cl.retries.Len() }
 
 // failAll fails the ready tasks.
-func (cl *Class) failAll(why *raygo.Failure) {
+func (cl *Class) failAll(why *model.Failure) {
 	for cl.Len() > 0 {
 		t := cl.head()
 		cl.Remove(t)
@@ -343,12 +343,12 @@ func (cl *Class) Adopt(peer string) {
 
 // Left notes that a peer, which may be this one, no longer has a task. If the peer reported a
 // result, the class learns from it.
-func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.TaskResult) {
+func (cl *Class) Left(t *ready.Ticket, id model.TaskID, peer string, r *msg.TaskResult) {
 	cl.setRunning(t, "")
 	explained := t.Explained
 	t.Explained = false
 	if n := nodeOf(t); n != nil && n.site != nil {
-		n.site.stalled = r != nil && r.Status == raygo.StatusNotStarted
+		n.site.stalled = r != nil && r.Status == model.StatusNotStarted
 		n.leaveSite()
 	}
 	if cl.opts.Actor != nil {
@@ -358,10 +358,10 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	if to != nil {
 		to.inflight--
 		cl.away--
-		to.stalled = r != nil && r.Status == raygo.StatusNotStarted
+		to.stalled = r != nil && r.Status == model.StatusNotStarted
 	}
 	p := cl.pl.peerOrSelf(peer)
-	if r == nil || r.Status != raygo.StatusOK {
+	if r == nil || r.Status != model.StatusOK {
 		cl.abandonTransfers(t, p)
 	}
 	if r == nil {
@@ -370,11 +370,11 @@ func (cl *Class) Left(t *ready.Ticket, id raygo.TaskID, peer string, r *msg.Task
 	if mayBePeersFault(r) {
 		cl.noteFailure(t, p)
 	}
-	if r.Failure != nil && r.Failure.Code == raygo.CodeOutOfMemory {
+	if r.Failure != nil && r.Failure.Code == model.CodeOutOfMemory {
 		cl.separate() // Executors will run fewer of it at once.
 		cl.rememberFailure(t, p)
 	}
-	if r.Status != raygo.StatusOK {
+	if r.Status != model.StatusOK {
 		return
 	}
 	cl.noteSuccess(t, p)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/gang"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
@@ -18,7 +18,7 @@ type Confinement struct {
 	// Why says why Peers is empty, and is called only then. Never is set if it will stay empty, and
 	// is what the class's tasks fail with.
 	Why   func() string
-	Never *raygo.Failure
+	Never *model.Failure
 
 	// First are the peers to try first: some of Peers, sorted, or none.
 	First []string
@@ -102,8 +102,8 @@ func (pl *Placer) Prospect(id string) gang.Prospect {
 
 func (p *peer) machine() gang.Machine {
 	// A peer's own figures cannot be trusted to be small.
-	gpus := int(max(0, min(p.totals[raygo.GPU]/raygo.Unit, maxGPUs)))
-	room := msg.Space{Amounts: p.totals, GPUs: slices.Repeat([]raygo.Quantity{raygo.Unit}, gpus)}
+	gpus := int(max(0, min(p.totals[model.GPU]/model.Unit, maxGPUs)))
+	room := msg.Space{Amounts: p.totals, GPUs: slices.Repeat([]model.Quantity{model.Unit}, gpus)}
 	return gang.Machine{Peer: p.id, Labels: p.labels, Room: room, Transient: p.transient}
 }
 

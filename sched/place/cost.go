@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -181,7 +181,7 @@ func (cl *Class) capacity() *capacity {
 	*c = capacity{places: places}
 	add := func(p *peer) {
 		c.slots += p.parallelism(&cl.opts)
-		c.withoutGPUs = c.withoutGPUs || !p.hasGPUs && p.totals[raygo.CPU] > 0
+		c.withoutGPUs = c.withoutGPUs || !p.hasGPUs && p.totals[model.CPU] > 0
 	}
 	for _, p := range cl.feasible() {
 		add(p)
@@ -199,7 +199,7 @@ func (cl *Class) clusterSlots() float64 { return max(1, cl.capacity().slots) }
 const maxParallelism = 256
 
 // parallelism is slots within bounds that estimates can divide by.
-func (p *peer) parallelism(o *raygo.Options) float64 {
+func (p *peer) parallelism(o *model.Options) float64 {
 	n := p.slots(o)
 	for name, q := range o.Custom {
 		if q > 0 {

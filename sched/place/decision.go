@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
@@ -118,7 +118,7 @@ func (cl *Class) addRivals(bids []Terms, t *ready.Ticket) []Terms {
 
 // Explain is the last decision about a task. There is none for a task that was simply started here, for a
 // very short one that was sent ahead, or after many later decisions.
-func (pl *Placer) Explain(id raygo.TaskID) (Decision, bool) {
+func (pl *Placer) Explain(id model.TaskID) (Decision, bool) {
 	if d := pl.decisions[id]; d != nil {
 		return *d, true
 	}

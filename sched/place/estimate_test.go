@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -47,7 +47,7 @@ func TestTheTermsOfAnEstimate(t *testing.T) {
 			r.distance("b", 50*ms, 5e5)
 		}, []msg.Source{{Size: 1e6, Holders: []string{"b", "self"}}}, time.Second},
 	} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		r.push(1, c.inputs...)
 		to := r.cl.targetAt(r.pl.peers["a"])
 		to.bid = msg.Bid{Program: true, Warm: 1}
@@ -59,7 +59,7 @@ func TestTheTermsOfAnEstimate(t *testing.T) {
 }
 
 func TestOnlySuccessesAreLearntFrom(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(2)
 	r.expect("- -", "Call:a Call:b")
 	r.bid("a", 2, 0.5)
@@ -67,7 +67,7 @@ func TestOnlySuccessesAreLearntFrom(t *testing.T) {
 	r.expect("a a", "Assign:a")
 	r.pass(time.Second)
 	first, second := r.tasks[0], r.tasks[1]
-	r.cl.Left(&first.Ticket, first.id, "a", &msg.TaskResult{Status: raygo.StatusFailed, Run: time.Hour})
+	r.cl.Left(&first.Ticket, first.id, "a", &msg.TaskResult{Status: model.StatusFailed, Run: time.Hour})
 	second.Sent = second.Since
 	stored := []msg.Outcome{{Value: msg.Value{Kind: msg.Stored, Size: 800}}}
 	r.cl.Left(&second.Ticket, second.id, "a", &msg.TaskResult{Run: time.Second, Outcomes: stored})
@@ -78,9 +78,9 @@ func TestOnlySuccessesAreLearntFrom(t *testing.T) {
 }
 
 func TestTheOwnerCompetesWithTheBids(t *testing.T) {
-	for _, kind := range []raygo.StrategyKind{raygo.StrategyDefault, raygo.StrategyPack} {
-		r, used := newRig(t, 2, raygo.Strategy{Kind: kind}), 0.75
-		if kind == raygo.StrategyPack {
+	for _, kind := range []model.StrategyKind{model.StrategyDefault, model.StrategyPack} {
+		r, used := newRig(t, 2, model.Strategy{Kind: kind}), 0.75
+		if kind == model.StrategyPack {
 			used = 0.25
 		}
 		r.push(1)
@@ -92,7 +92,7 @@ func TestTheOwnerCompetesWithTheBids(t *testing.T) {
 }
 
 func TestSpreadWaitsAMomentForThePeerWithFewest(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{Kind: raygo.StrategySpread})
+	r := newRig(t, 4, model.Strategy{Kind: model.StrategySpread})
 	r.push(3)
 	r.expect("- - -", "Call:a Call:b")
 	r.bid("a", 3, 0)
@@ -103,7 +103,7 @@ func TestSpreadWaitsAMomentForThePeerWithFewest(t *testing.T) {
 }
 
 func TestAPreferredPeerWinsIfItHasRoom(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{Prefer: "zone=b"})
+	r := newRig(t, 0, model.Strategy{Prefer: "zone=b"})
 	r.pl.peers["b"].labels = map[string]string{"zone": "b"}
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
@@ -113,7 +113,7 @@ func TestAPreferredPeerWinsIfItHasRoom(t *testing.T) {
 }
 
 func TestDecisionsAreBounded(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.push(maxDecisions + 1)
 	for _, k := range r.tasks {
 		r.cl.decide(&k.Ticket, &r.cl.here, "")

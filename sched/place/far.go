@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -76,8 +76,8 @@ func (cl *Class) near() *nearby {
 }
 
 // slots is how many tasks with those options the peer runs at the same time.
-func (p *peer) slots(o *raygo.Options) float64 {
-	cpu, gpu, memory := p.totals[raygo.CPU], p.totals[raygo.GPU], p.totals[raygo.Memory]
+func (p *peer) slots(o *model.Options) float64 {
+	cpu, gpu, memory := p.totals[model.CPU], p.totals[model.GPU], p.totals[model.Memory]
 	n := math.Inf(1)
 	if o.CPU > 0 {
 		n = math.Floor(float64(cpu) / float64(o.CPU))

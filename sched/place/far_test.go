@@ -4,24 +4,24 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // afar has peer b far away, and no room near by.
 func afar(t *testing.T, rtt, mean time.Duration) *rig {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.distance("b", rtt, 0)
 	r.cl.mean, r.cl.nearAt = mean, r.step.Now
 	return r
 }
 
 func TestSlotsAreThoseOfTheScarcestResource(t *testing.T) {
-	p := peer{totals: map[string]raygo.Quantity{
-		raygo.CPU: 8 * raygo.Unit, raygo.GPU: 2 * raygo.Unit, raygo.Memory: 300,
+	p := peer{totals: map[string]model.Quantity{
+		model.CPU: 8 * model.Unit, model.GPU: 2 * model.Unit, model.Memory: 300,
 	}}
-	for want, o := range map[float64]raygo.Options{
-		8: {CPU: raygo.Unit}, 2: {CPU: raygo.Unit, GPU: raygo.Unit}, 3: {CPU: raygo.Unit, Memory: 100},
+	for want, o := range map[float64]model.Options{
+		8: {CPU: model.Unit}, 2: {CPU: model.Unit, GPU: model.Unit}, 3: {CPU: model.Unit, Memory: 100},
 	} {
 		if got := p.slots(&o); got != want {
 			t.Errorf("%g slots, want %g", got, want)

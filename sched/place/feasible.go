@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -34,7 +34,7 @@ func (cl *Class) homeRefuses() (why string, never bool) {
 // affineToNobody reports whether the class can run on one peer only, and that is not there.
 func (cl *Class) affineToNobody() bool {
 	s := &cl.opts.Strategy
-	return s.Kind == raygo.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil &&
+	return s.Kind == model.StrategyAffinity && !s.Soft && s.Peer != cl.pl.cfg.Self && cl.pl.peers[s.Peer] == nil &&
 		!cl.pl.awaits(s.Peer)
 }
 
@@ -45,7 +45,7 @@ func (pl *Placer) IsPinnedTo(peer string) bool {
 
 // pinnedTo is the ID of the peer of a hard affinity, or "".
 func (cl *Class) pinnedTo() string {
-	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && !s.Soft {
+	if s := &cl.opts.Strategy; s.Kind == model.StrategyAffinity && !s.Soft {
 		return s.Peer
 	}
 	return ""
@@ -62,7 +62,7 @@ func (cl *Class) affineToUnfit() bool {
 func (cl *Class) affinePeer() *peer {
 	s := &cl.opts.Strategy
 	switch {
-	case s.Kind != raygo.StrategyAffinity || s.Soft:
+	case s.Kind != model.StrategyAffinity || s.Soft:
 		return nil
 	case s.Peer == cl.pl.cfg.Self:
 		return &cl.pl.self
@@ -92,7 +92,7 @@ func (cl *Class) feasible() []*peer {
 		}
 	}
 	cl.peers = cl.withoutNeedlessRisks(cl.peers)
-	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity {
+	if s := &cl.opts.Strategy; s.Kind == model.StrategyAffinity {
 		at := slices.IndexFunc(cl.peers, func(p *peer) bool { return p.id == s.Peer })
 		switch {
 		case at >= 0:
@@ -112,7 +112,7 @@ func (cl *Class) feasible() []*peer {
 // countWithCPUs counts those of the peers that could run an ordinary task.
 func (pl *Placer) countWithCPUs(peers []*peer) (n int) {
 	for _, p := range peers {
-		if p.totals[raygo.CPU] > 0 && pl.takesTasks(p) {
+		if p.totals[model.CPU] > 0 && pl.takesTasks(p) {
 			n++
 		}
 	}
@@ -185,11 +185,11 @@ func (cl *Class) choseTooFew() bool {
 
 // fits reports whether a peer's totals are enough for one task. One that offers nothing runs not even
 // what asks for nothing.
-func (p *peer) fits(o *raygo.Options) bool { return p.offers && covers(p.totals, o) && p.hosts(o) }
+func (p *peer) fits(o *model.Options) bool { return p.offers && covers(p.totals, o) && p.hosts(o) }
 
 // covers reports whether resources are enough for one task.
-func covers(have map[string]raygo.Quantity, o *raygo.Options) bool {
-	if o.CPU > have[raygo.CPU] || o.GPU > have[raygo.GPU] || raygo.Quantity(o.Memory) > have[raygo.Memory] {
+func covers(have map[string]model.Quantity, o *model.Options) bool {
+	if o.CPU > have[model.CPU] || o.GPU > have[model.GPU] || model.Quantity(o.Memory) > have[model.Memory] {
 		return false
 	}
 	short := 0
@@ -211,7 +211,7 @@ func (cl *Class) atHome() bool {
 		return false
 	}
 	s := &cl.opts.Strategy
-	return s.Kind != raygo.StrategyAffinity || s.Peer == cl.pl.cfg.Self ||
+	return s.Kind != model.StrategyAffinity || s.Peer == cl.pl.cfg.Self ||
 		s.Soft && !slices.ContainsFunc(cl.feasible(), func(p *peer) bool { return p.id == s.Peer })
 }
 
@@ -231,7 +231,7 @@ func meets(cl *Class, labels map[string]string) bool {
 
 // FitsWithout reports whether a peer other than that one could run the class's tasks.
 func (cl *Class) FitsWithout(id string) bool {
-	if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Soft { // It yields when its peer is lost.
+	if s := &cl.opts.Strategy; s.Kind == model.StrategyAffinity && s.Soft { // It yields when its peer is lost.
 		suitsOther := func(p *peer) bool { return p.id != id && cl.suits(p) }
 		return (id != cl.pl.cfg.Self && !cl.Refused()) || slices.ContainsFunc(cl.pl.peerOrder, suitsOther)
 	}

@@ -5,34 +5,34 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // label gives a peer of four CPUs a zone.
 func (r *rig) label(peer, zone string) {
 	r.pl.PeerUp(&msg.PeerUp{
-		Peer: peer, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit},
+		Peer: peer, Totals: map[string]model.Quantity{model.CPU: 4 * model.Unit},
 		Labels: map[string]string{"zone": zone},
 	})
 }
 
-func oneCPU(s raygo.Strategy) raygo.Options { return raygo.Options{CPU: raygo.Unit, Strategy: s} }
+func oneCPU(s model.Strategy) model.Options { return model.Options{CPU: model.Unit, Strategy: s} }
 
 func TestTheFirstSelectorThatSomePeerMeetsIsInForce(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.refuses = "not here"
 	r.label("a", "third")
 	r.label("b", "second")
-	r.define(oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=first;zone=second;zone=third"}))
+	r.define(oneCPU(model.Strategy{Kind: model.StrategyLabels, Selector: "zone=first;zone=second;zone=third"}))
 	r.push(1)
 	r.expect("-", "Call:b")
 }
 
 func TestAnInfeasibleTaskIsReportedOnceAndStartsWhenAPeerComes(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.refuses = "not here"
-	r.define(oneCPU(raygo.Strategy{Kind: raygo.StrategyLabels, Selector: "zone=z"}))
+	r.define(oneCPU(model.Strategy{Kind: model.StrategyLabels, Selector: "zone=z"}))
 	r.push(2)
 	if len(r.step.Out) != 1 {
 		t.Fatalf("%d warnings", len(r.step.Out))
@@ -46,15 +46,15 @@ func TestAnInfeasibleTaskIsReportedOnceAndStartsWhenAPeerComes(t *testing.T) {
 }
 
 func TestANewOwnerDoesNotRunAProgramOfAnotherPlatform(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.pl.self.platform = "linux/arm64"
-	r.cl = r.pl.Define(&msg.ClassOf{Class: 2, Options: oneCPU(raygo.Strategy{})}, []string{"linux/amd64"}, true, r, r)
+	r.cl = r.pl.Define(&msg.ClassOf{Class: 2, Options: oneCPU(model.Strategy{})}, []string{"linux/amd64"}, true, r, r)
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 }
 
 func TestWhoTakesBundles(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	for _, want := range [][]string{{"self", "a", "b"}, {"a", "b"}} {
 		var got []string
 		for _, m := range r.pl.Machines(nil, false) {
@@ -69,10 +69,10 @@ func TestWhoTakesBundles(t *testing.T) {
 
 // Classes of one kind queue behind each other, so those that can use different room must differ.
 func TestClassesOfDifferentBundlesDoNotQueueBehindEachOther(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	kinds := map[uint64]bool{}
-	for _, m := range []raygo.Membership{{}, {Bundle: 1}, {ID: raygo.TaskID{1}}} {
-		r.define(raygo.Options{CPU: raygo.Unit, Group: &m}).Confine(&Confinement{Peers: []string{"self"}})
+	for _, m := range []model.Membership{{}, {Bundle: 1}, {ID: model.TaskID{1}}} {
+		r.define(model.Options{CPU: model.Unit, Group: &m}).Confine(&Confinement{Peers: []string{"self"}})
 		kinds[r.cl.placesHash()] = true
 	}
 	if len(kinds) != 3 {
@@ -81,25 +81,25 @@ func TestClassesOfDifferentBundlesDoNotQueueBehindEachOther(t *testing.T) {
 }
 
 func TestWhatIsMissingIsSaidOfThePeersThatCount(t *testing.T) {
-	bound := raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "self"}
+	bound := model.Strategy{Kind: model.StrategyAffinity, Peer: "self"}
 	for name, c := range map[string]struct {
-		options raygo.Options
+		options model.Options
 		set     func(r *rig)
 		want    string
 	}{
-		"bound to this peer": {raygo.Options{CPU: 5 * raygo.Unit, Strategy: bound}, func(*rig) {}, "not here"},
+		"bound to this peer": {model.Options{CPU: 5 * model.Unit, Strategy: bound}, func(*rig) {}, "not here"},
 		"bound, and the others have no build": {oneCPU(bound), func(r *rig) {
 			r.pl.peers["a"].platform = "linux/arm64"
 		}, "not here"},
-		"no other peer": {raygo.Options{CPU: 5 * raygo.Unit}, func(r *rig) {
+		"no other peer": {model.Options{CPU: 5 * model.Unit}, func(r *rig) {
 			r.pl.PeerDown("a")
 			r.pl.PeerDown("b")
 		}, "not here"},
-		"this peer is the largest": {raygo.Options{CPU: 9 * raygo.Unit}, func(r *rig) {
-			r.pl.self.totals[raygo.CPU] = 8 * raygo.Unit
+		"this peer is the largest": {model.Options{CPU: 9 * model.Unit}, func(r *rig) {
+			r.pl.self.totals[model.CPU] = 8 * model.Unit
 		}, "no peer has more than 8"},
 	} {
-		r := newRig(t, 0, raygo.Strategy{})
+		r := newRig(t, 0, model.Strategy{})
 		r.refuses = "not here"
 		c.set(r)
 		if got := r.define(c.options, "linux/amd64").Infeasible(); !strings.HasSuffix(got, c.want) {
@@ -109,9 +109,9 @@ func TestWhatIsMissingIsSaidOfThePeersThatCount(t *testing.T) {
 }
 
 func TestWhatComesTwiceOrLateChangesNothing(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	first := r.cl
-	r.define(oneCPU(raygo.Strategy{}))
+	r.define(oneCPU(model.Strategy{}))
 	first.Close()
 	first.Close()
 	if !slices.Equal(r.pl.classes, []*Class{r.cl}) {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -21,7 +21,7 @@ type Graph interface {
 	// Consumers appends tasks that wait for a task's results to buf, until that has limit elements.
 	Consumers(t *ready.Ticket, buf []*ready.Ticket, limit int) []*ready.Ticket
 	// Readers counts the unfinished tasks that have an object among their arguments.
-	Readers(id raygo.ObjectID) int
+	Readers(id model.ObjectID) int
 	// Sources says how to fetch a task's stored arguments.
 	Sources(t *ready.Ticket) []msg.Source
 	// Running yields the tasks that executors have, and RunsAt is the executor of a task, or "".

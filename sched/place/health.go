@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -70,10 +70,10 @@ func (cl *Class) runsAtHealthierPeer(t *ready.Ticket, p *peer) bool {
 // mayBePeersFault reports whether an attempt has failed in a way that may not happen at another peer.
 // Failures of the set-up are refusals, and are not counted twice.
 func mayBePeersFault(r *msg.TaskResult) bool {
-	if r.Status == raygo.StatusDied && r.Failure != nil {
-		return r.Failure.Code == raygo.CodeWorkerCrashed || r.Failure.Code == raygo.CodeTaskTimeout
+	if r.Status == model.StatusDied && r.Failure != nil {
+		return r.Failure.Code == model.CodeWorkerCrashed || r.Failure.Code == model.CodeTaskTimeout
 	}
-	return r.Status == raygo.StatusRetry && r.Failure == nil
+	return r.Status == model.StatusRetry && r.Failure == nil
 }
 
 // noteFailure counts a failed attempt against a peer, which is nil if it has gone since.

@@ -3,17 +3,17 @@ package place
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // HasPenalty reports whether an owner may hold this machine's GPUs or its crowded store against a task, and prefer
 // another peer. stores says that the task's function has left results in a store.
-func (pl *Placer) HasPenalty(opts *raygo.Options, stores bool) bool {
+func (pl *Placer) HasPenalty(opts *model.Options, stores bool) bool {
 	if stores && pl.self.stored > msg.StoreCrowded {
 		return true
 	}
 	return opts.GPU == 0 && pl.self.hasGPUs && slices.ContainsFunc(pl.peerOrder, func(p *peer) bool {
-		return !p.hasGPUs && p.totals[raygo.CPU] > 0 && p.fits(opts)
+		return !p.hasGPUs && p.totals[model.CPU] > 0 && p.fits(opts)
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -34,10 +34,10 @@ func (f feeding) Describe(t *ready.Ticket) (*Class, int64) {
 
 // newLoadingRig has eight loads, and four free CPUs here. One of their readers runs on a GPU, and so many wait.
 func newLoadingRig(t *testing.T, readers int, stored float64) *rig {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.pl.PeerDown("a")
 	r.pl.PeerDown("b")
-	reader := r.pl.Define(&msg.ClassOf{Class: 2, Function: "infer", Options: raygo.Options{GPU: raygo.Unit}},
+	reader := r.pl.Define(&msg.ClassOf{Class: 2, Function: "infer", Options: model.Options{GPU: model.Unit}},
 		nil, false, r, r)
 	reader.pool.given, reader.pool.readers = 1, readers
 	graph := feeding{r, reader, &ready.Ticket{Task: &task{}}}
@@ -90,7 +90,7 @@ func TestAPausedLoadStartsWhenAProgramWaitsForIt(t *testing.T) {
 }
 
 func TestAFarPeerMayStayIdleForTheTripOfAResult(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.distance("a", 50*ms, 1e6)
 	r.cl.resultSize = 10e6
@@ -119,7 +119,7 @@ func TestAPausedLoadSaysSo(t *testing.T) {
 }
 
 func TestAPeerMayStayIdleForOneTransferOfTheInputs(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1, msg.Source{Size: 10 << 30, Holders: []string{"a"}})
 	task, b := &r.tasks[0].Ticket, r.pl.peers["b"]
 	want := r.pl.transferTime(r.cl.inputs(task), b)
@@ -129,13 +129,13 @@ func TestAPeerMayStayIdleForOneTransferOfTheInputs(t *testing.T) {
 }
 
 func TestALargeClusterIsSearchedForIdlePeersAPartAtATime(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	isFull := map[string]bool{}
 	for i := range 10 * askAtMost {
 		id := fmt.Sprint("p", i)
-		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}})
+		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]model.Quantity{model.CPU: model.Unit}})
 		if i%2 == 0 {
-			isFull[id], r.pl.peers[id].free = true, map[string]raygo.Quantity{}
+			isFull[id], r.pl.peers[id].free = true, map[string]model.Quantity{}
 		}
 	}
 	r.pushReader("a")
@@ -156,7 +156,7 @@ func TestALargeClusterIsSearchedForIdlePeersAPartAtATime(t *testing.T) {
 }
 
 func TestAnIdlePeerGetsNoTaskWhileBidsAreOpen(t *testing.T) {
-	r := newRig(t, 3, raygo.Strategy{})
+	r := newRig(t, 3, model.Strategy{})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	longAgo := r.step.Now.Add(-2 * idleMost)
@@ -171,7 +171,7 @@ type watched struct {
 	looks *int
 }
 
-func (watched) Readers(raygo.ObjectID) int { return manyReaders + 1 }
+func (watched) Readers(model.ObjectID) int { return manyReaders + 1 }
 
 func (w watched) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
 	*w.looks++
@@ -179,7 +179,7 @@ func (w watched) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
 }
 
 func TestASearchForAnIdleSlotThatFoundNothingIsNotRepeatedAtOnce(t *testing.T) {
-	r, looks := newRig(t, 0, raygo.Strategy{}), 0
+	r, looks := newRig(t, 0, model.Strategy{}), 0
 	r.cl.owner = watched{r, &looks}
 	r.push(8, msg.Source{Size: 1 << 40, Holders: []string{"a"}})
 	for range 3 {
@@ -195,7 +195,7 @@ func TestASearchForAnIdleSlotThatFoundNothingIsNotRepeatedAtOnce(t *testing.T) {
 }
 
 func TestASmallValueThatAllTasksReadIsNotPrefetched(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.cl.owner = watched{r, new(int)}
 	r.push(1, msg.Source{Size: largeInputs, Holders: []string{"a"}})
 	r.pl.PeerStats(&msg.PeerStats{Peer: "a", RTT: 10 * ms})

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -59,7 +59,7 @@ func measuredRate(bytes uint64, elapsed time.Duration) float64 {
 
 // transfer is an object on its way to a peer.
 type transfer struct {
-	object   raygo.ObjectID
+	object   model.ObjectID
 	size     uint64
 	from, to *peer
 
@@ -137,7 +137,7 @@ func took(bytes, rate float64) time.Duration {
 }
 
 // transferOf is the transfer of an object to a peer, or nil.
-func (pl *Placer) transferOf(id raygo.ObjectID, to *peer) *transfer {
+func (pl *Placer) transferOf(id model.ObjectID, to *peer) *transfer {
 	for _, tr := range pl.transfers[id] {
 		if tr.to == to {
 			return tr
@@ -227,7 +227,7 @@ func (cl *Class) abandonTransfers(t *ready.Ticket, at *peer) {
 
 // forgetTransfers ends those that will never be reported, because their job or their receiver has gone.
 func (pl *Placer) forgetTransfers(isOver func(*transfer) bool) {
-	byObject := func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) }
+	byObject := func(a, b model.ObjectID) int { return slices.Compare(a[:], b[:]) }
 	for _, id := range slices.SortedFunc(maps.Keys(pl.transfers), byObject) {
 		for _, tr := range slices.Clone(pl.transfers[id]) {
 			if isOver(tr) {
@@ -241,7 +241,7 @@ func (pl *Placer) forgetTransfers(isOver func(*transfer) bool) {
 func (pl *Placer) Transfers() int { return len(pl.transfers) }
 
 // Dropped says that a peer, which may be this one, does not have an object and is not fetching it.
-func (pl *Placer) Dropped(peer string, id raygo.ObjectID) {
+func (pl *Placer) Dropped(peer string, id model.ObjectID) {
 	tr := pl.transferOf(id, pl.peerOrSelf(peer))
 	if tr == nil {
 		return
@@ -269,7 +269,7 @@ func (pl *Placer) setRate(p, sender *peer, rate float64) {
 }
 
 // Copied says that a peer, which may be this one, has got an object.
-func (pl *Placer) Copied(peer string, id raygo.ObjectID) {
+func (pl *Placer) Copied(peer string, id model.ObjectID) {
 	tr := pl.transferOf(id, pl.peerOrSelf(peer))
 	if tr == nil {
 		return

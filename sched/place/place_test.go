@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -31,7 +31,7 @@ type rig struct {
 
 type task struct {
 	ready.Ticket
-	id     raygo.TaskID
+	id     model.TaskID
 	inputs []msg.Source
 	lost   bool
 	fate   string // its peer, "rebuilt" or "failed"; "-" while it waits
@@ -42,11 +42,11 @@ func taskOf(t *ready.Ticket) *task {
 	return k
 }
 
-func (r *rig) ID(t *ready.Ticket) raygo.TaskID                     { return taskOf(t).id }
+func (r *rig) ID(t *ready.Ticket) model.TaskID                     { return taskOf(t).id }
 func (r *rig) Lost(t *ready.Ticket) bool                           { return taskOf(t).lost }
 func (r *rig) ParentAt(*ready.Ticket) string                       { return r.parentAt }
 func (r *rig) Rebuild(t *ready.Ticket)                             { taskOf(t).fate = "rebuilt" }
-func (r *rig) Fail(t *ready.Ticket, _ *raygo.Failure)              { taskOf(t).fate = "failed" }
+func (r *rig) Fail(t *ready.Ticket, _ *model.Failure)              { taskOf(t).fate = "failed" }
 func (r *rig) Award(t *ready.Ticket, peer string, _ *msg.Assigned) { taskOf(t).fate = peer }
 
 func (r *rig) Inputs(t *ready.Ticket, buf []msg.Source) []msg.Source {
@@ -72,27 +72,27 @@ func (r *rig) Start(from msg.Backlog) bool {
 }
 
 // newRig has the peers a and b, and so many CPUs in use here.
-func newRig(t *testing.T, used int, s raygo.Strategy) *rig {
+func newRig(t *testing.T, used int, s model.Strategy) *rig {
 	r := &rig{t: t, used: used, step: msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}}
-	cfg := msg.Config{Self: "self", Resources: msg.Resources{CPU: 4 * raygo.Unit}}
+	cfg := msg.Config{Self: "self", Resources: msg.Resources{CPU: 4 * model.Unit}}
 	r.pl = New(cfg, &r.step, rank.New(&r.step), func(string, msg.ClassID) {})
 	for _, id := range []string{"a", "b"} {
-		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
+		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]model.Quantity{model.CPU: 4 * model.Unit}})
 	}
-	spec := &msg.ClassOf{Class: 1, Options: raygo.Options{CPU: raygo.Unit, Strategy: s}}
+	spec := &msg.ClassOf{Class: 1, Options: model.Options{CPU: model.Unit, Strategy: s}}
 	r.cl = r.pl.Define(spec, nil, false, r, r)
 	return r
 }
 
 // define puts a new class in place of the rig's.
-func (r *rig) define(o raygo.Options, builds ...string) *Class {
+func (r *rig) define(o model.Options, builds ...string) *Class {
 	r.cl = r.pl.Define(&msg.ClassOf{Class: r.cl.id + 1, Options: o}, builds, false, r, r)
 	return r.cl
 }
 
 func (r *rig) push(n int, inputs ...msg.Source) {
 	for range n {
-		k := &task{id: raygo.NewTaskID(raygo.JobID{1}, 1, uint32(len(r.tasks))), inputs: inputs, fate: "-"}
+		k := &task{id: model.NewTaskID(model.JobID{1}, 1, uint32(len(r.tasks))), inputs: inputs, fate: "-"}
 		k.Task, k.Since, k.Reads = k, r.step.Now.UnixNano(), len(inputs) > 0
 		r.tasks = append(r.tasks, k)
 		r.cl.Push(&k.Ticket, false)
@@ -125,7 +125,7 @@ func (r *rig) expect(fates, sent string) {
 }
 
 func TestAboveHalfTheBestBidWins(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.push(2)
 	r.expect("self self", "")
 	r.push(1)
@@ -140,7 +140,7 @@ func TestAboveHalfTheBestBidWins(t *testing.T) {
 }
 
 func TestASilentPeerIsNotWaitedForLong(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(2)
 	r.expect("- -", "Call:a Call:b")
 	r.bid("a", 2, 0)
@@ -149,7 +149,7 @@ func TestASilentPeerIsNotWaitedForLong(t *testing.T) {
 }
 
 func TestALargeArgumentDrawsItsTask(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.push(1, msg.Source{Size: 1 << 30, Holders: []string{"a"}})
 	r.expect("-", "Call:a")
 	r.bid("a", 1, 0.75)
@@ -157,7 +157,7 @@ func TestALargeArgumentDrawsItsTask(t *testing.T) {
 }
 
 func TestALeaseNeedsNoCallAndWhatWaitsIsRecalled(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	r.bid("a", 1, 0)
@@ -176,7 +176,7 @@ func TestALeaseNeedsNoCallAndWhatWaitsIsRecalled(t *testing.T) {
 }
 
 func TestPackTakesTheFullest(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{Kind: raygo.StrategyPack})
+	r := newRig(t, 0, model.Strategy{Kind: model.StrategyPack})
 	r.push(2)
 	r.expect("- -", "Call:a Call:b")
 	r.bid("a", 4, 0)
@@ -185,7 +185,7 @@ func TestPackTakesTheFullest(t *testing.T) {
 }
 
 func TestAFarPeerIsAskedOnlyAfterAWait(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.pl.PeerStats(&msg.PeerStats{Peer: "b", RTT: 100 * time.Millisecond})
 	r.push(1)
 	r.expect("-", "Call:a")
@@ -202,7 +202,7 @@ func (r *rig) cordon(peer string) {
 }
 
 func TestLeavingAndDistrustedPeersAreNotAsked(t *testing.T) {
-	r := newRig(t, 3, raygo.Strategy{})
+	r := newRig(t, 3, model.Strategy{})
 	r.cordon("a")
 	r.pl.Distrust("b")
 	r.push(2)
@@ -210,7 +210,7 @@ func TestLeavingAndDistrustedPeersAreNotAsked(t *testing.T) {
 }
 
 func TestTheOwnerGetsBackWhatCannotRun(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: "b"})
+	r := newRig(t, 0, model.Strategy{Kind: model.StrategyAffinity, Peer: "b"})
 	r.push(2)
 	r.tasks[0].lost = true
 	r.expect("rebuilt -", "Call:b")
@@ -224,7 +224,7 @@ func TestTheOwnerGetsBackWhatCannotRun(t *testing.T) {
 }
 
 func TestOffersOfPeersThatMayNotRunItAreNotTaken(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	r.expect("-", "Call:a Call:b")
 	r.bid("a", 1, 0)
@@ -238,7 +238,7 @@ func TestOffersOfPeersThatMayNotRunItAreNotTaken(t *testing.T) {
 func (r *rig) Describe(t *ready.Ticket) (*Class, int64)  { return r.cl, t.Since }
 func (r *rig) Arguments(*ready.Ticket) int               { return 0 }
 func (r *rig) Producer(*ready.Ticket, int) *ready.Ticket { return nil }
-func (r *rig) Readers(raygo.ObjectID) int                { return manyReaders + 1 }
+func (r *rig) Readers(model.ObjectID) int                { return manyReaders + 1 }
 func (r *rig) Sources(t *ready.Ticket) []msg.Source      { return taskOf(t).inputs }
 func (r *rig) Running(func(*ready.Ticket) bool)          {}
 func (r *rig) RunsAt(*ready.Ticket) string               { return "" }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -17,7 +17,7 @@ type Placer struct {
 	// Awaited reports whether a peer without a link may still come back. If it is nil, none does.
 	Awaited func(peer string) bool
 	// ChildrenRun answers for [msg.Call.ChildrenRun]. It may be nil.
-	ChildrenRun func(job raygo.JobID, depth int32) bool
+	ChildrenRun func(job model.JobID, depth int32) bool
 
 	cfg     msg.Config
 	step    *msg.Step
@@ -45,12 +45,12 @@ type Placer struct {
 	classes []*Class
 
 	// plans has what the classes of each job share. nodes is the last serial of a node or a limit.
-	plans map[raygo.JobID]*plan
+	plans map[model.JobID]*plan
 	nodes uint64
 
 	// transfers has the objects that are on their way to peers. usualRate is a moving average of the rates
 	// of all transfers, or 0.
-	transfers map[raygo.ObjectID][]*transfer
+	transfers map[model.ObjectID][]*transfer
 	usualRate float64
 
 	// oneTicket and starting are buffers for hasConsumer and give, which run for every task.
@@ -87,8 +87,8 @@ type Placer struct {
 
 	// decisions has the last decision about each of the latest maxDecisions tasks. decided has its
 	// keys, the oldest first.
-	decisions map[raygo.TaskID]*Decision
-	decided   []raygo.TaskID
+	decisions map[model.TaskID]*Decision
+	decided   []model.TaskID
 }
 
 // peer is a machine on which tasks may run.
@@ -100,12 +100,12 @@ type peer struct {
 
 	// totals are the resources that the peer has, free or not. offers is false if it has none at
 	// all, and then it runs no tasks.
-	totals map[string]raygo.Quantity
+	totals map[string]model.Quantity
 	offers bool
 
 	// free is what the peer had free by the last gossip, or nil. It only helps to choose whom to
 	// ask.
-	free map[string]raygo.Quantity
+	free map[string]model.Quantity
 
 	labels   map[string]string
 	platform string
@@ -149,8 +149,8 @@ type peer struct {
 func (pl *Placer) takesTasks(p *peer) bool { return !pl.drains(p) && !p.distrusted && !p.rumouredDead }
 
 // anyOf reports whether there is some of any resource.
-func anyOf(totals map[string]raygo.Quantity) bool {
-	var most raygo.Quantity
+func anyOf(totals map[string]model.Quantity) bool {
+	var most model.Quantity
 	for _, q := range totals {
 		most = max(most, q)
 	}
@@ -163,8 +163,8 @@ func byID(a, b *peer) int { return cmp.Compare(a.id, b.id) }
 // class, so that the peer can be told of the class and its job first.
 func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(peer string, id msg.ClassID)) *Placer {
 	r := &cfg.Resources
-	totals := map[string]raygo.Quantity{
-		raygo.CPU: r.CPU, raygo.GPU: raygo.Unit * raygo.Quantity(len(r.GPUIDs)), raygo.Memory: raygo.Quantity(r.Memory),
+	totals := map[string]model.Quantity{
+		model.CPU: r.CPU, model.GPU: model.Unit * model.Quantity(len(r.GPUIDs)), model.Memory: model.Quantity(r.Memory),
 	}
 	maps.Copy(totals, r.Custom)
 	labels := msg.LabelsOf(cfg.Self, cfg.Labels)
@@ -174,9 +174,9 @@ func New(cfg msg.Config, step *msg.Step, ranking *rank.Queue, introduce func(pee
 			id: cfg.Self, totals: totals, offers: anyOf(totals), labels: labels, platform: cfg.Platform,
 			transient: cfg.Transient, hasGPUs: len(r.GPUIDs) > 0,
 		},
-		plans: map[raygo.JobID]*plan{}, transfers: map[raygo.ObjectID][]*transfer{},
+		plans: map[model.JobID]*plan{}, transfers: map[model.ObjectID][]*transfer{},
 		tallies:  map[tallyKey]*tally{},
-		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[raygo.TaskID]*Decision{},
+		topology: 1, answerTime: answerFirst, offers: 1, decisions: map[model.TaskID]*Decision{},
 	}
 }
 
@@ -199,7 +199,7 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	p.resting, p.rumouredDead = e.Resting, e.Doubted
 	p.offers = anyOf(e.Totals)
 	p.transient = e.Transient
-	p.hasGPUs = e.Totals[raygo.GPU] > 0
+	p.hasGPUs = e.Totals[model.GPU] > 0
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
 	changed = isNew || was.resting == p.resting || !p.suitsAs(&was)
 	if changed {

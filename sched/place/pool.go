@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
@@ -61,7 +61,7 @@ type pool struct {
 
 // poolKey is equal for classes whose slots are interchangeable.
 type poolKey struct {
-	cpu, gpu         raygo.Quantity
+	cpu, gpu         model.Quantity
 	memory           int64
 	custom, env      string
 	strategy         string
@@ -118,13 +118,13 @@ func (cl *Class) joinPool(alone bool) {
 		return
 	}
 	key := poolKey{
-		cpu: o.CPU, gpu: o.GPU, memory: o.Memory, env: raygo.EnvKey(o.Env), priority: o.Priority,
+		cpu: o.CPU, gpu: o.GPU, memory: o.Memory, env: model.EnvKey(o.Env), priority: o.Priority,
 		generator: o.Generator, fresh: o.MaxCalls > 0, limit: cl.limit,
 	}
 	if len(o.Custom) > 0 {
 		key.custom = fmt.Sprint(o.Custom)
 	}
-	if o.Strategy.Kind != raygo.StrategyDefault {
+	if o.Strategy.Kind != model.StrategyDefault {
 		key.strategy = fmt.Sprintf("%#v", o.Strategy)
 	}
 	if alone || o.Group != nil {

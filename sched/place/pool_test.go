@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // pushReader adds a task with a large input of its own at some peers.
 func (r *rig) pushReader(holders ...string) *task {
-	id := raygo.NewTaskID(raygo.JobID{1}, 2, uint32(len(r.tasks))).Object(0)
+	id := model.NewTaskID(model.JobID{1}, 2, uint32(len(r.tasks))).Object(0)
 	r.push(1, msg.Source{Object: id, Size: 64 << 20, Holders: holders})
 	return r.tasks[len(r.tasks)-1]
 }
@@ -26,7 +26,7 @@ func (r *rig) endStep() {
 }
 
 func TestAReaderMovesToAnotherHolderWhenItsPeerIsLost(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	n := nodeOf(&r.pushReader("a", "b").Ticket)
 	r.endStep()
 	lost := n.site.peer
@@ -38,7 +38,7 @@ func TestAReaderMovesToAnotherHolderWhenItsPeerIsLost(t *testing.T) {
 }
 
 func TestAStolenTaskStaysWithItsThiefWhenAPeerJoins(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	n := nodeOf(&r.pushReader("a").Ticket)
 	thief := r.cl.siteAt(r.pl.peers["b"])
 	n.unfile()
@@ -50,7 +50,7 @@ func TestAStolenTaskStaysWithItsThiefWhenAPeerJoins(t *testing.T) {
 }
 
 func TestAReaderWithALostInputIsRebuiltAndNotSent(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.pushReader("a")
 	behind := r.pushReader("b")
 	r.endStep()
@@ -63,7 +63,7 @@ func TestAReaderWithALostInputIsRebuiltAndNotSent(t *testing.T) {
 }
 
 func TestATaskIsNotStolenBeforeItsHolderCouldBid(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	n := nodeOf(&r.pushReader("a").Ticket)
 	thief := r.cl.siteAt(r.pl.peers["b"])
 	if thief.weighTheft(n, 0).task != nil {
@@ -77,7 +77,7 @@ func TestATaskIsNotStolenBeforeItsHolderCouldBid(t *testing.T) {
 
 func TestTheLastUnboundTasksAreNotQueuedBehindOthers(t *testing.T) {
 	for waiting, wantSent := range map[int]bool{2: false, 40: true} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		for range waiting {
 			r.pushReader("elsewhere")
 		}
@@ -93,7 +93,7 @@ func TestTheLastUnboundTasksAreNotQueuedBehindOthers(t *testing.T) {
 
 func TestAReaderOnItsWayTakesTheSlotOfACrowdedPeer(t *testing.T) {
 	for stored, wantsSlot := range map[float64]bool{0.1: false, 0.9: true} {
-		r := newRig(t, 4, raygo.Strategy{})
+		r := newRig(t, 4, model.Strategy{})
 		a := r.pl.peers["a"]
 		a.stored = stored
 		n := nodeOf(&r.pushReader("b").Ticket)
@@ -105,9 +105,9 @@ func TestAReaderOnItsWayTakesTheSlotOfACrowdedPeer(t *testing.T) {
 }
 
 func TestAnExplanationShowsTheHolderAmongManyPeers(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	for _, id := range []string{"c", "d", "e"} {
-		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]raygo.Quantity{raygo.CPU: 4 * raygo.Unit}})
+		r.pl.PeerUp(&msg.PeerUp{Peer: id, Totals: map[string]model.Quantity{model.CPU: 4 * model.Unit}})
 	}
 	rivals := r.cl.addRivals(nil, &r.pushReader("e").Ticket)
 	if !slices.ContainsFunc(rivals, func(b Terms) bool { return b.Peer == "e" }) {
@@ -119,14 +119,14 @@ func TestAnExplanationShowsTheHolderAmongManyPeers(t *testing.T) {
 type chain struct{ *rig }
 
 func (c chain) Arguments(t *ready.Ticket) int { return min(1, int(c.ID(t).Seq())) }
-func (c chain) Readers(raygo.ObjectID) int    { return 1 }
+func (c chain) Readers(model.ObjectID) int    { return 1 }
 
 func (c chain) Producer(t *ready.Ticket, _ int) *ready.Ticket {
 	return &c.tasks[c.ID(t).Seq()-1].Ticket
 }
 
 func TestAnInputIsLocatedThroughTasksThatHaveNoPlaceYet(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.pushReader("b")
 	r.push(2)
 	r.cl.plan.owner = chain{r}
@@ -136,7 +136,7 @@ func TestAnInputIsLocatedThroughTasksThatHaveNoPlaceYet(t *testing.T) {
 }
 
 func TestAFunctionIsForgottenWithItsLastClass(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.pl.Define(&msg.ClassOf{Class: 2, Function: "passing"}, nil, false, r, r).Close()
 	if n := len(r.cl.plan.functions); n != 1 {
 		t.Errorf("a job with one class keeps %d functions", n)
@@ -144,7 +144,7 @@ func TestAFunctionIsForgottenWithItsLastClass(t *testing.T) {
 }
 
 func TestAJobIsForgottenWithItsLastClass(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	reader := r.pushReader("a")
 	other := r.pl.Define(&msg.ClassOf{Class: 2, Job: reader.id.Job()}, nil, false, r, r)
 	r.pl.beginTransfers(reader.inputs, &r.pl.self, true, nil)
@@ -186,7 +186,7 @@ func TestASurveyNeedsNewsAndMustBePaidFor(t *testing.T) {
 }
 
 func TestALaterSurveyNumbersWaitingTasksAgain(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	for want := 1; want <= 2; want++ {
 		r.pushReader("a")
 		r.cl.plan.survey(r.cl.pool)

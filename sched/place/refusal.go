@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -200,7 +200,7 @@ func (cl *Class) succeededAt(id string) {
 }
 
 // GiveUp fails the ready tasks, and has every peer tried afresh for later ones.
-func (cl *Class) GiveUp(why *raygo.Failure) {
+func (cl *Class) GiveUp(why *model.Failure) {
 	cl.avoid(func(*refusal) bool { return false })
 	cl.refusals = nil
 	cl.failAll(why)

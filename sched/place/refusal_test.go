@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -35,7 +35,7 @@ func (r *rig) avoided(after time.Duration, want string) {
 }
 
 func waiting(t *testing.T) *rig {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.push(1)
 	return r
 }
@@ -72,7 +72,7 @@ func TestARefusersOffersAreGivenBack(t *testing.T) {
 }
 
 func TestTheOwnerMayRefuseToo(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.push(1)
 	r.refuse(noPython, "self")
 	r.expect("-", "Call:a Call:b")
@@ -124,11 +124,11 @@ func TestAMessageHasOnlySomeReasons(t *testing.T) {
 }
 
 func TestARetryCallsOtherPeersAtOnce(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.push(1)
 	r.expect("self", "")
 	k := r.tasks[0]
-	r.cl.Left(&k.Ticket, k.id, "self", &msg.TaskResult{Status: raygo.StatusRetry})
+	r.cl.Left(&k.Ticket, k.id, "self", &msg.TaskResult{Status: model.StatusRetry})
 	k.fate = "-"
 	r.cl.Push(&k.Ticket, false)
 	r.expect("-", "Call:a Call:b")

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -20,8 +20,8 @@ func (r *rig) failAt(p *peer, attempts int) *ready.Ticket {
 }
 
 func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
-	r.define(raygo.Options{MaxRetries: 1})
+	r := newRig(t, 4, model.Strategy{})
+	r.define(model.Options{MaxRetries: 1})
 	a, mayReturn := r.pl.peers["a"], true
 	r.pl.Awaited = func(string) bool { return mayReturn }
 	r.pl.PeerDown("b")
@@ -35,16 +35,16 @@ func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
 }
 
 func TestACallThatWasKilledForMemoryPrefersAnotherPeerAndGoesFirst(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
-	r.define(raygo.Options{MaxRetries: 3})
+	r := newRig(t, 4, model.Strategy{})
+	r.define(model.Options{MaxRetries: 3})
 	r.push(3)
 	r.expect("- - -", "Call:a Call:b")
 	r.bid("a", 1, 0)
 	r.bid("b", 0, 1)
 	r.endStep()
 	killed := r.tasks[0]
-	why := raygo.Fail(raygo.CodeOutOfMemory, "it used too much")
-	r.cl.Left(&killed.Ticket, killed.id, "a", &msg.TaskResult{Status: raygo.StatusDied, Failure: why})
+	why := model.Fail(model.CodeOutOfMemory, "it used too much")
+	r.cl.Left(&killed.Ticket, killed.id, "a", &msg.TaskResult{Status: model.StatusDied, Failure: why})
 	r.cl.Push(&killed.Ticket, false)
 	r.bid("a", 1, 0)
 	r.bid("b", 1, 0)
@@ -55,7 +55,7 @@ func TestACallThatWasKilledForMemoryPrefersAnotherPeerAndGoesFirst(t *testing.T)
 }
 
 func TestATaskRemembersOnlySomeOfThePeersAtWhichItHasFailed(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	var retry ready.Ticket
 	for i := range maxFailedAt + 1 {
 		r.cl.rememberFailure(&retry, &peer{id: fmt.Sprint(i)})
@@ -66,7 +66,7 @@ func TestATaskRemembersOnlySomeOfThePeersAtWhichItHasFailed(t *testing.T) {
 }
 
 func TestASuccessAtAPeerThatHasLeftIsNotRecorded(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	r.cl.noteSuccess(r.failAt(r.pl.peers["a"], 1), nil)
 	if n := len(r.cl.timing.records); n != 1 {
 		t.Errorf("%d peers have records", n)
@@ -74,7 +74,7 @@ func TestASuccessAtAPeerThatHasLeftIsNotRecorded(t *testing.T) {
 }
 
 func TestOneSuccessEndsThePauseOfASickPeer(t *testing.T) {
-	r := newRig(t, 4, raygo.Strategy{})
+	r := newRig(t, 4, model.Strategy{})
 	a := r.pl.peers["a"]
 	r.cl.noteSuccess(r.failAt(a, 10), r.pl.peers["b"])
 	r.failAt(a, 10)
@@ -94,8 +94,8 @@ func TestOneSuccessEndsThePauseOfASickPeer(t *testing.T) {
 // The running call may be waiting for the task, and hold the only other slot.
 func TestALastAttemptDoesNotWaitForEverForARunningCall(t *testing.T) {
 	for depth, want := range []time.Duration{0, runningCallWait} {
-		r := newRig(t, 0, raygo.Strategy{})
-		r.define(raygo.Options{MaxRetries: 1})
+		r := newRig(t, 0, model.Strategy{})
+		r.define(model.Options{MaxRetries: 1})
 		a := r.pl.peers["a"]
 		r.cl.Inherit(&ready.Ticket{Depth: int32(depth)}, "b")
 		r.failAt(a, 1)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -45,7 +45,7 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	pl.step.Rand.Shuffle(len(ask), func(i, k int) { ask[i], ask[k] = ask[k], ask[i] })
 	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
 	// A dial is worth its time only once a round has brought too little, or to spread the tasks.
-	if cl.backoff == 0 && cl.opts.Strategy.Kind != raygo.StrategySpread {
+	if cl.backoff == 0 && cl.opts.Strategy.Kind != model.StrategySpread {
 		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting && !cl.hasFilled(p) })
 	}
 	picked = fill(picked, limit, ask, func(p *peer) bool { return !cl.hasFilled(p) })

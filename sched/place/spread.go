@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
@@ -30,7 +30,7 @@ const (
 
 // tallyKey names a tally. One without a function counts those of the whole job.
 type tallyKey struct {
-	job      raygo.JobID
+	job      model.JobID
 	function string
 	kind     spreadKind
 }
@@ -61,7 +61,7 @@ const (
 func (cl *Class) joinTallies(asked bool) {
 	kind := spreadTasks
 	switch {
-	case cl.opts.Strategy.Kind != raygo.StrategySpread:
+	case cl.opts.Strategy.Kind != model.StrategySpread:
 		return
 	case !asked:
 		kind = spreadUnasked
@@ -192,7 +192,7 @@ func (cl *Class) nearerToInputs(t *ready.Ticket, emptiest *target, fits bool) *t
 		held, ahead := in.heldBy(to.peer), cl.loadAt(to.peer)[ofFunction]-cl.loadAt(emptiest.peer)[ofFunction]
 		isLevel := cl.loadAt(to.peer) == cl.loadAt(emptiest.peer)
 		follows := cl.tallies[ofJob].key.kind == spreadUnasked && held > largeInputs &&
-			float64(ahead) < to.peer.totals[raygo.CPU].Float()
+			float64(ahead) < to.peer.totals[model.CPU].Float()
 		if free && held > in.heldBy(best.peer) && (isLevel || follows) {
 			best = to
 		}

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // placeOne gives a new class one task, lets these peers offer room and the others none, and returns its place.
-func (r *rig) placeOne(function string, o raygo.Options, withRoom ...string) string {
+func (r *rig) placeOne(function string, o model.Options, withRoom ...string) string {
 	r.cl = r.pl.Define(&msg.ClassOf{Class: r.cl.id + 1, Function: function, Options: o}, nil, false, r, r)
 	r.push(1)
 	sent[*msg.Call](r)
@@ -30,12 +30,12 @@ func (r *rig) lastPlace() string {
 }
 
 func TestSpreadCountsAcrossNamesAndFunctions(t *testing.T) {
-	for _, actor := range []*raygo.ActorOptions{nil, {}} {
+	for _, actor := range []*model.ActorOptions{nil, {}} {
 		for _, functions := range []int{1, 2, 6} {
-			r := newRig(t, 0, raygo.Strategy{})
+			r := newRig(t, 0, model.Strategy{})
 			got := map[string]int{}
 			for i := range 6 {
-				o := raygo.Options{Name: fmt.Sprint(i), Strategy: spread, Actor: actor}
+				o := model.Options{Name: fmt.Sprint(i), Strategy: spread, Actor: actor}
 				got[r.placeOne(fmt.Sprint(i%functions), o, "a", "b")]++
 			}
 			if got["self"] != 2 || got["a"] != 2 || got["b"] != 2 {
@@ -52,11 +52,11 @@ func TestSpreadCountsAcrossNamesAndFunctions(t *testing.T) {
 }
 
 func TestSpreadTellsFunctionsOfOneNameApart(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	got := map[string]int{}
 	for range 3 {
 		for _, origin := range []string{"load", "train", "score"} {
-			got[origin+" at "+r.placeOne("wrapper", raygo.Options{Strategy: spread, Origin: origin}, "a", "b")]++
+			got[origin+" at "+r.placeOne("wrapper", model.Options{Strategy: spread, Origin: origin}, "a", "b")]++
 		}
 	}
 	if len(got) != 9 {
@@ -65,8 +65,8 @@ func TestSpreadTellsFunctionsOfOneNameApart(t *testing.T) {
 }
 
 func TestSpreadOwesAPeerThatWasBusyOnlyAFewTasks(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
-	o := raygo.Options{Strategy: spread}
+	r := newRig(t, 0, model.Strategy{})
+	o := model.Options{Strategy: spread}
 	r.placeOne("f", o, "a", "b")
 	r.cl.count("self", 1000)
 	got := map[string]int{}
@@ -79,9 +79,9 @@ func TestSpreadOwesAPeerThatWasBusyOnlyAFewTasks(t *testing.T) {
 }
 
 func TestASpreadActorWaitsOnceForAnEmptierPeer(t *testing.T) {
-	r := newRig(t, 0, raygo.Strategy{})
+	r := newRig(t, 0, model.Strategy{})
 	r.refuses = "it is a client"
-	replica := raygo.Options{Strategy: spread, Actor: &raygo.ActorOptions{}}
+	replica := model.Options{Strategy: spread, Actor: &model.ActorOptions{}}
 	got := []string{r.placeOne("f", replica, "a"), r.placeOne("f", replica, "a")}
 	r.bid("b", 1, 0)
 	got = append(got, r.lastPlace())

@@ -3,7 +3,7 @@ package place
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A transient peer may vanish at any time, so it gets only what it adds to the cluster:
@@ -28,7 +28,7 @@ func (cl *Class) Detach() {
 // mere preference is not worth the life of a lasting actor.
 func (cl *Class) asksFor(p *peer) bool {
 	s := &cl.opts.Strategy
-	if s.Kind == raygo.StrategyAffinity && s.Peer == p.id {
+	if s.Kind == model.StrategyAffinity && s.Peer == p.id {
 		return true
 	}
 	return cl.opts.Group != nil || (s.Prefer != "" && !cl.lasts() && cl.prefers(p))
@@ -48,7 +48,7 @@ func (cl *Class) lasts() bool {
 
 // wouldOutlive reports whether the class is of actors that are meant to go on when the peer has gone.
 func (cl *Class) wouldOutlive(p *peer) bool {
-	return cl.lasts() && !cl.selects && p.totals[raygo.CPU] == 0 && cl.isNeedlessRisk(p)
+	return cl.lasts() && !cl.selects && p.totals[model.CPU] == 0 && cl.isNeedlessRisk(p)
 }
 
 // withoutNeedlessRisks takes such peers out of the feasible ones, if one that stays could run the class.

@@ -3,7 +3,7 @@ package place
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
@@ -62,7 +62,7 @@ func (cl *Class) MayGoAhead() bool {
 		return false
 	}
 	s := &cl.opts.Strategy
-	choosy := s.Kind == raygo.StrategySpread || s.Prefer != ""
+	choosy := s.Kind == model.StrategySpread || s.Prefer != ""
 	t := cl.nextHere()
 	if choosy && cl.Shared() || t == nil || cl.classOf(t) != cl || cl.owner.Lost(t) {
 		return false
@@ -323,11 +323,11 @@ func (cl *Class) startsHere(t *ready.Ticket) bool {
 		return false
 	}
 	switch cl.opts.Strategy.Kind {
-	case raygo.StrategyDefault, raygo.StrategyLabels:
+	case model.StrategyDefault, model.StrategyLabels:
 		if cl.opts.Strategy.Prefer != "" {
 			return cl.prefers(&pl.self)
 		}
-	case raygo.StrategyAffinity:
+	case model.StrategyAffinity:
 		return cl.opts.Strategy.Peer == pl.cfg.Self
 	default:
 		return false

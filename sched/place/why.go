@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -87,7 +87,7 @@ func (cl *Class) whyDistrusted() string {
 // is "" if there is none.
 func (cl *Class) whyNoBuild() string {
 	for _, p := range cl.pl.peerOrder {
-		if s := &cl.opts.Strategy; s.Kind == raygo.StrategyAffinity && s.Peer != p.id && !s.Soft {
+		if s := &cl.opts.Strategy; s.Kind == model.StrategyAffinity && s.Peer != p.id && !s.Soft {
 			continue
 		}
 		if !cl.pl.drains(p) && !p.runs(cl.builds) && cl.hasResources(p) {
@@ -103,7 +103,7 @@ func (cl *Class) whyNoBuild() string {
 func (cl *Class) tooLarge() string {
 	pl := cl.pl
 	s := &cl.opts.Strategy
-	if pl.self.fits(&cl.opts) || s.Kind == raygo.StrategyAffinity && !s.Soft {
+	if pl.self.fits(&cl.opts) || s.Kind == model.StrategyAffinity && !s.Soft {
 		return ""
 	}
 	var among []*peer
@@ -120,7 +120,7 @@ func (cl *Class) tooLarge() string {
 	}
 	var why []string
 	for _, n := range needs(&cl.opts) {
-		var most raygo.Quantity
+		var most model.Quantity
 		for _, p := range among {
 			most = max(most, p.totals[n.name])
 		}
@@ -134,12 +134,12 @@ func (cl *Class) tooLarge() string {
 // need is how much of one resource a task asks for.
 type need struct {
 	name string
-	want raygo.Quantity
+	want model.Quantity
 }
 
 // needs lists what one task asks for, always in the same order.
-func needs(o *raygo.Options) []need {
-	all := []need{{raygo.CPU, o.CPU}, {raygo.GPU, o.GPU}, {raygo.Memory, raygo.Quantity(o.Memory)}}
+func needs(o *model.Options) []need {
+	all := []need{{model.CPU, o.CPU}, {model.GPU, o.GPU}, {model.Memory, model.Quantity(o.Memory)}}
 	for _, name := range slices.Sorted(maps.Keys(o.Custom)) {
 		all = append(all, need{name, o.Custom[name]})
 	}
@@ -147,7 +147,7 @@ func needs(o *raygo.Options) []need {
 }
 
 // whyUnfit says what a peer lacks for a task that does not fit it. It follows the word "which".
-func (p *peer) whyUnfit(o *raygo.Options) string {
+func (p *peer) whyUnfit(o *model.Options) string {
 	for _, n := range needs(o) {
 		if n.want > p.totals[n.name] {
 			return "has less than the " + msg.AmountOf(n.name, n.want) + " that it needs"
@@ -160,12 +160,12 @@ func (p *peer) whyUnfit(o *raygo.Options) string {
 }
 
 // shortage says that a task wants more of a resource than the most that any peer has.
-func shortage(name string, want, most raygo.Quantity) string {
+func shortage(name string, want, most model.Quantity) string {
 	what := msg.AmountOf(name, want)
 	switch {
 	case most > 0:
 		return what + ", and no peer has more than " + msg.Amount(name, most)
-	case name == raygo.GPU && want <= raygo.Unit:
+	case name == model.GPU && want <= model.Unit:
 		return what + ", and no peer has one"
 	}
 	return what + ", and no peer has any"

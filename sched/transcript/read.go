@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -209,27 +209,27 @@ func (p *parser) scalar(v reflect.Value) (bool, error) {
 	var x any
 	var err error
 	switch v.Interface().(type) {
-	case raygo.JobID:
+	case model.JobID:
 		x, err = parseJob(p.token())
-	case raygo.TaskID:
+	case model.TaskID:
 		x, err = ParseTask(p.token())
-	case raygo.ObjectID:
+	case model.ObjectID:
 		x, err = parseObject(p.token())
-	case raygo.ProcID:
+	case model.ProcID:
 		x, err = parseProc(p.token())
 	case []byte:
 		x, err = p.bytes(p.token())
 	case time.Duration:
 		x, err = time.ParseDuration(p.token())
-	case raygo.Quantity:
+	case model.Quantity:
 		var f float64
 		if f, err = strconv.ParseFloat(p.token(), 64); err == nil {
-			x, err = raygo.QuantityOf(f)
+			x, err = model.QuantityOf(f)
 		}
-	case raygo.Code:
-		x, err = parseNumber[raygo.Code](p.token())
-	case raygo.TaskState:
-		x, err = parseNumber[raygo.TaskState](p.token())
+	case model.Code:
+		x, err = parseNumber[model.Code](p.token())
+	case model.TaskState:
+		x, err = parseNumber[model.TaskState](p.token())
 	default:
 		return p.plain(v)
 	}
@@ -291,53 +291,53 @@ func (p *parser) word() (string, error) {
 	return strconv.Unquote(quoted)
 }
 
-func parseJob(s string) (raygo.JobID, error) {
-	return raygo.ParseJobID(s + strings.Repeat("0", max(0, 2*len(raygo.JobID{})-len(s))))
+func parseJob(s string) (model.JobID, error) {
+	return model.ParseJobID(s + strings.Repeat("0", max(0, 2*len(model.JobID{})-len(s))))
 }
 
-func parseProc(s string) (raygo.ProcID, error) {
+func parseProc(s string) (model.ProcID, error) {
 	tag, number, ok := strings.Cut(s, ":")
 	if !ok {
 		n, err := strconv.ParseUint(s, 10, 64)
-		return raygo.ProcID(n), err
+		return model.ProcID(n), err
 	}
 	t, err := strconv.ParseUint(tag, 16, 32)
 	if err != nil {
 		return 0, err
 	}
 	n, err := strconv.ParseUint(number, 10, 32)
-	return raygo.ProcID(t<<32 | n), err
+	return model.ProcID(t<<32 | n), err
 }
 
 // ParseTask reads a task's ID as transcripts have it, or as commands print it.
-func ParseTask(s string) (raygo.TaskID, error) {
+func ParseTask(s string) (model.TaskID, error) {
 	part := strings.Split(s, "/")
 	if len(part) != 3 {
-		return raygo.ParseTaskID(s)
+		return model.ParseTaskID(s)
 	}
 	job, err := parseJob(part[0])
 	if err != nil {
-		return raygo.TaskID{}, err
+		return model.TaskID{}, err
 	}
 	proc, err := parseProc(part[1])
 	if err != nil {
-		return raygo.TaskID{}, err
+		return model.TaskID{}, err
 	}
 	seq, err := strconv.ParseUint(part[2], 10, 32)
-	return raygo.NewTaskID(job, proc, uint32(seq)), err
+	return model.NewTaskID(job, proc, uint32(seq)), err
 }
 
-func parseObject(s string) (raygo.ObjectID, error) {
+func parseObject(s string) (model.ObjectID, error) {
 	text, index, _ := strings.Cut(s, ".")
 	task, err := ParseTask(text)
 	if err != nil {
-		return raygo.ObjectID{}, err
+		return model.ObjectID{}, err
 	}
 	switch index {
 	case "all":
-		return task.Object(raygo.CompletedIndex), nil
+		return task.Object(model.CompletedIndex), nil
 	case "stream":
-		return task.Object(raygo.StreamIndex), nil
+		return task.Object(model.StreamIndex), nil
 	}
 	i, err := strconv.ParseUint(index, 10, 32)
 	return task.Object(uint32(i)), err

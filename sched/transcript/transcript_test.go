@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -69,8 +69,8 @@ func fillAll(v reflect.Value, depth int) {
 	case []byte:
 		v.SetBytes([]byte("some bytes"))
 		return
-	case raygo.Code:
-		v.Set(reflect.ValueOf(raygo.CodeApp))
+	case model.Code:
+		v.Set(reflect.ValueOf(model.CodeApp))
 		return
 	}
 	switch v.Kind() {
@@ -113,14 +113,14 @@ func fillAll(v reflect.Value, depth int) {
 }
 
 func TestWhatWasRecordedIsPlayedAgain(t *testing.T) {
-	cfg := sched.Config{Self: "self", Seed: 1, Resources: msg.Resources{CPU: 2 * raygo.Unit, Memory: 1 << 30}}
+	cfg := sched.Config{Self: "self", Seed: 1, Resources: msg.Resources{CPU: 2 * model.Unit, Memory: 1 << 30}}
 	var file bytes.Buffer
 	r := NewRecorder(&file, 1<<20, cfg)
 	core, now := sched.New(cfg), time.Now()
-	options := raygo.DefaultOptions()
+	options := model.DefaultOptions()
 	options.Env = map[string]string{"TOKEN": "a secret"}
 	var want []string
-	job, task := raygo.JobID{1}, raygo.NewTaskID(raygo.JobID{1}, 1, 1)
+	job, task := model.JobID{1}, model.NewTaskID(model.JobID{1}, 1, 1)
 	for i, ev := range []msg.Event{
 		&msg.JobStarted{Job: job, Driver: 1},
 		&msg.ClassDefined{Class: 1, Job: job, Function: "main.double", Options: options},

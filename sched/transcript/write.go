@@ -18,7 +18,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -60,7 +60,7 @@ func appendFields(b []byte, v reflect.Value, spaced bool) []byte {
 
 // readByCore are the variables whose values the core interprets. It only compares those of others.
 var readByCore = []string{
-	raygo.ImportsVariable, raygo.PerPeerVariable, raygo.UpgradeVariable, msg.DevicesVariable, msg.LimitVariable,
+	model.ImportsVariable, model.PerPeerVariable, model.UpgradeVariable, msg.DevicesVariable, msg.LimitVariable,
 }
 
 // concealedValue matches what concealed makes of a value.
@@ -123,19 +123,19 @@ func appendValue(b []byte, v reflect.Value) []byte {
 // scalar returns the text of a value that has no parts, and false for any other.
 func scalar(v reflect.Value) (string, bool) {
 	switch x := v.Interface().(type) {
-	case raygo.JobID:
+	case model.JobID:
 		return jobText(x), true
-	case raygo.TaskID:
+	case model.TaskID:
 		return taskText(x), true
-	case raygo.ObjectID:
+	case model.ObjectID:
 		return objectText(x), true
-	case raygo.ProcID:
+	case model.ProcID:
 		return procText(x), true
 	case []byte:
 		return bytesText(x), true
 	case time.Time:
 		return x.UTC().Format(time.RFC3339Nano), true
-	case time.Duration, raygo.Quantity, raygo.Code, raygo.TaskState:
+	case time.Duration, model.Quantity, model.Code, model.TaskState:
 		return x.(fmt.Stringer).String(), true
 	}
 	if names := enums[v.Type()]; names != nil && int(v.Uint()) < len(names) {
@@ -158,10 +158,10 @@ func scalar(v reflect.Value) (string, bool) {
 
 // enums are the names of numbers that have some.
 var enums = map[reflect.Type][]string{
-	reflect.TypeFor[raygo.Status]():        {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
+	reflect.TypeFor[model.Status]():        {"ok", "failed", "retry", "notStarted", "cancelled", "died"},
 	reflect.TypeFor[msg.ValueKind]():       {"none", "inline", "stored", "failed", "composite"},
-	reflect.TypeFor[raygo.CancelOutcome](): {"neverStarted", "stopped", "alreadyDone", "unreachable"},
-	reflect.TypeFor[raygo.StrategyKind]():  {"default", "spread", "pack", "affinity", "labels"},
+	reflect.TypeFor[model.CancelOutcome](): {"neverStarted", "stopped", "alreadyDone", "unreachable"},
+	reflect.TypeFor[model.StrategyKind]():  {"default", "spread", "pack", "affinity", "labels"},
 }
 
 // word is a string, in quotes if it has more than letters, digits and a few signs.
@@ -176,7 +176,7 @@ func word(s string) string {
 	return s
 }
 
-func jobText(j raygo.JobID) string {
+func jobText(j model.JobID) string {
 	s := j.String()
 	for len(s) > 2 && strings.HasSuffix(s, "00") {
 		s = s[:len(s)-2]
@@ -185,22 +185,22 @@ func jobText(j raygo.JobID) string {
 }
 
 // procText is the tag of the process's peer, if it has one, and its number there.
-func procText(p raygo.ProcID) string {
-	if tag := raygo.PeerTag(p); tag != 0 {
+func procText(p model.ProcID) string {
+	if tag := model.PeerTag(p); tag != 0 {
 		return fmt.Sprintf("%x:%d", tag, uint32(p))
 	}
 	return strconv.FormatUint(uint64(p), 10)
 }
 
-func taskText(t raygo.TaskID) string {
+func taskText(t model.TaskID) string {
 	return jobText(t.Job()) + "/" + procText(t.Proc()) + "/" + strconv.FormatUint(uint64(t.Seq()), 10)
 }
 
-func objectText(o raygo.ObjectID) string {
+func objectText(o model.ObjectID) string {
 	switch i := o.Index(); i {
-	case raygo.CompletedIndex:
+	case model.CompletedIndex:
 		return taskText(o.Task()) + ".all"
-	case raygo.StreamIndex:
+	case model.StreamIndex:
 		return taskText(o.Task()) + ".stream"
 	default:
 		return taskText(o.Task()) + "." + strconv.FormatUint(uint64(i), 10)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
@@ -93,9 +93,9 @@ func TestDriverThatDoesNotRead(t *testing.T) {
 	t.Cleanup(func() { _ = arena.Close() })
 	const objects, rounds, size = 100, 30, 90 << 10
 	value := ipc.Value{Kind: ipc.ValueInline, Bytes: bytes.Repeat([]byte{7}, size)}
-	var ids []shared.ObjectID
+	var ids []model.ObjectID
 	for i := range objects {
-		ids = append(ids, shared.NewTaskID(w.Job, w.Proc, uint32(i+1)).Object(0))
+		ids = append(ids, model.NewTaskID(w.Job, w.Proc, uint32(i+1)).Object(0))
 	}
 	err = conn.Send(func(b []byte) []byte {
 		for _, id := range ids {

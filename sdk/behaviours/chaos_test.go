@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -158,7 +158,7 @@ func TestWorkerWritesRubbish(t *testing.T) {
 		"zeros":     make([]byte, 64),
 		"too large": {0xff, 0xff, 0xff, 0xff, 1, 2, 3},
 		"text":      []byte(strings.Repeat("GET / HTTP/1.1\r\n", 100)),
-		"no task":   ipc.AppendResult(nil, &ipc.Result{Task: shared.NewTaskID(shared.NewJobID(), 7, 7), Award: 3}),
+		"no task":   ipc.AppendResult(nil, &ipc.Result{Task: model.NewTaskID(model.NewJobID(), 7, 7), Award: 3}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			bad := rubbish.Options(raygo.MaxRetries(0)).Remote(ctx, junk)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -75,7 +75,7 @@ func TestAProgramThatHeedsNoLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer arena.Close()
-	never := shared.Options{CPU: shared.Unit, Custom: map[string]shared.Quantity{"none": shared.Unit}}
+	never := model.Options{CPU: model.Unit, Custom: map[string]model.Quantity{"none": model.Unit}}
 	args := ipc.Args{
 		Raw: ipc.AppendArgs(nil, []ipc.Arg{{Kind: ipc.ArgInline, Format: ipc.FormatRaw, Bytes: make([]byte, 10<<10)}},
 			nil),
@@ -83,7 +83,7 @@ func TestAProgramThatHeedsNoLimits(t *testing.T) {
 	err = conn.Send(func(b []byte) []byte {
 		b = ipc.AppendNumbered(b, ipc.TypeClass, 1, &ipc.Class{Function: "f", Options: never})
 		for i := range uint32(6000) {
-			b = ipc.AppendSubmit(b, &ipc.Submit{Task: shared.NewTaskID(w.Job, w.Proc, i+1), Class: 1, Args: args})
+			b = ipc.AppendSubmit(b, &ipc.Submit{Task: model.NewTaskID(w.Job, w.Proc, i+1), Class: 1, Args: args})
 		}
 		return b
 	})

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	core "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -101,7 +101,7 @@ func TestChildrenOnOtherPeersAreShown(t *testing.T) {
 		if _, err := raygo.Get(ctx, parent); err != nil {
 			t.Fatal(err)
 		}
-		result, err := core.ParseObjectID(parent.ID())
+		result, err := model.ParseObjectID(parent.ID())
 		if err != nil {
 			t.Fatal(err)
 		}

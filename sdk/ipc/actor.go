@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Actors use the frames of tasks.
@@ -13,7 +13,7 @@ import (
 // # Creating
 //
 // An actor is a Submit of a class with Options.Actor, and has that task's ID. The submitter holds the
-// object raygo.HandleIndex from then on, and may call at once. A handle is counted as any ref is: nested in
+// object model.HandleIndex from then on, and may call at once. A handle is counted as any ref is: nested in
 // values, with Borrow and Release. It is never an ArgRef, and nobody sends Want for it.
 //
 // With NumReturns 1, result 0 says at once what became of the request. It is a [FoundActor] with that
@@ -45,7 +45,7 @@ import (
 // CodeNotKnownYet if too few peers answer. The peer keeps the highest sequence numbers of a process for itself.
 //
 // In the arguments and results of a call of such an actor, each nested ref has a copy in the other job, whose ID
-// raygo.ObjectID.In gives. A reader applies that to the IDs in a value, except those of handles and streams. If
+// model.ObjectID.In gives. A reader applies that to the IDs in a value, except those of handles and streams. If
 // the job's Hello lacked MapsRefs, the peer replaces these IDs wherever the value has them word for word.
 //
 // # In the worker
@@ -61,7 +61,7 @@ import (
 // Result. Stop is for one call, queued or running. An actor keeps its CPU while it waits, so the worker sends
 // no Blocked, and it gets no Recall. The parent of what it submits is the call, or else the constructor's task.
 //
-// Stop for the constructor's task asks for an orderly end, within raygo.ActorShutdown:
+// Stop for the constructor's task asks for an orderly end, within model.ActorShutdown:
 // the worker lets the constructor and running calls finish, cleans up, and sends that task's Result. To
 // end the actor by itself, it does the same but with a failure whose code is CodeActorDied and whose
 // message says why. Calls without a Result fail. The process ends after that Result.
@@ -84,8 +84,8 @@ func NamespaceOf(env []string) string {
 //
 //	actor (20) · meta
 type FoundActor struct {
-	Actor raygo.TaskID
-	Meta  []byte // as in its raygo.ActorOptions
+	Actor model.TaskID
+	Meta  []byte // as in its model.ActorOptions
 }
 
 // ParseFoundActor reads a FoundActor; the result points into b.

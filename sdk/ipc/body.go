@@ -7,7 +7,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Role says what a process is.
@@ -125,9 +125,9 @@ func CleanupOf(cleanup time.Duration) time.Duration {
 type Welcome struct {
 	// Version is the version of the protocol that the peer has chosen.
 	Version uint16      `cbor:"1,keyasint"`
-	Job     raygo.JobID `cbor:"2,keyasint"`
+	Job     model.JobID `cbor:"2,keyasint"`
 	// Proc is the ID that the peer gives to this process. It is part of the IDs of its tasks.
-	Proc raygo.ProcID `cbor:"3,keyasint"`
+	Proc model.ProcID `cbor:"3,keyasint"`
 
 	// Peer is the peer's ID, and Socket the path of its socket.
 	Peer   string `cbor:"4,keyasint"`
@@ -197,7 +197,7 @@ type Class struct {
 	// same function. See also FromGo.
 	Signature string `cbor:"2,keyasint"`
 
-	Options raygo.Options `cbor:"3,keyasint"`
+	Options model.Options `cbor:"3,keyasint"`
 
 	// Caller is the file and line at which the function was registered, for messages.
 	Caller string `cbor:"4,keyasint,omitempty"`
@@ -216,7 +216,7 @@ type Class struct {
 // Note is what a worker reports about a running task: a named span of time, its progress, or what
 // it waits for. There is no answer.
 type Note struct {
-	Task    raygo.TaskID `cbor:"1,keyasint"`
+	Task    model.TaskID `cbor:"1,keyasint"`
 	Attempt uint32       `cbor:"2,keyasint,omitempty"`
 	Span    string       `cbor:"3,keyasint,omitempty"`
 	Start   time.Time    `cbor:"4,keyasint,omitempty"`
@@ -230,7 +230,7 @@ type Note struct {
 
 	// Awaits names up to MaxAwaits tasks without which the attempt's whole process cannot go on. An empty
 	// list ends that wait.
-	Awaits *[]raygo.TaskID `cbor:"9,keyasint,omitempty"`
+	Awaits *[]model.TaskID `cbor:"9,keyasint,omitempty"`
 }
 
 // MaxAwaits bounds Note.Awaits. Further tasks are ignored.
@@ -241,9 +241,9 @@ const MaxAwaits = 16
 type ContextOver struct {
 	// Calls lists ranges of sequence numbers, as pairs: the first, and one past the last.
 	Calls []uint32       `cbor:"1,keyasint"`
-	Why   *raygo.Failure `cbor:"2,keyasint"`
+	Why   *model.Failure `cbor:"2,keyasint"`
 	// Proc is in the IDs of those calls; 0 stands for the process's own.
-	Proc raygo.ProcID `cbor:"3,keyasint,omitempty"`
+	Proc model.ProcID `cbor:"3,keyasint,omitempty"`
 }
 
 // MaxWhy limits the bytes of ContextOver.Why, because each call may keep a copy.
@@ -278,7 +278,7 @@ type Log struct {
 
 	// Calls has one running call of that actor for each process that was calling it. Only peers
 	// read it.
-	Calls []raygo.TaskID `cbor:"9,keyasint,omitempty"`
+	Calls []model.TaskID `cbor:"9,keyasint,omitempty"`
 	// ForCallers says that a warning also concerns other jobs that call this job's actors. Only peers read it.
 	ForCallers bool `cbor:"10,keyasint,omitempty"`
 
@@ -396,7 +396,7 @@ type WaitingJob struct {
 
 // Answer is the reply to a Query. A query can have several; the last has More set to false.
 type Answer struct {
-	Failure *raygo.Failure  `cbor:"1,keyasint,omitempty"`
+	Failure *model.Failure  `cbor:"1,keyasint,omitempty"`
 	Body    cbor.RawMessage `cbor:"2,keyasint,omitempty"`
 	More    bool            `cbor:"3,keyasint,omitempty"`
 }

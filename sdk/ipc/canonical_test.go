@@ -5,13 +5,13 @@ import (
 	"reflect"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // An owner knows a repeated request for an upgrade by these bytes.
 func TestAClassHasOneCanonicalEncoding(t *testing.T) {
-	class := Class{Function: "f", Options: raygo.Options{
-		Env: map[string]string{"A": "1", "B": "2", "C": "3"}, Custom: map[string]raygo.Quantity{"x": 1, "y": 2},
+	class := Class{Function: "f", Options: model.Options{
+		Env: map[string]string{"A": "1", "B": "2", "C": "3"}, Custom: map[string]model.Quantity{"x": 1, "y": 2},
 	}}
 	first := class.Canonical()
 	for range 100 {

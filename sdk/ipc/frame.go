@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Limits of the protocol.
@@ -14,7 +14,7 @@ const (
 	// PushLimit is the size up to which a result is sent to its submitter without a Want.
 	PushLimit = 8 << 10
 	// MaxIDs is the most IDs that one list may have.
-	MaxIDs = raygo.MaxArgs
+	MaxIDs = model.MaxArgs
 	// MaxUnread is how many bytes of frames a process may have queued for its peer. See "Limits" in
 	// the package comment.
 	MaxUnread = 4 << 20
@@ -29,7 +29,7 @@ type Type uint8
 const (
 	TypeHello       Type = 1  // process: fixed part, CBOR Hello
 	TypeWelcome     Type = 2  // peer: CBOR Welcome
-	TypeRefused     Type = 3  // peer: CBOR raygo.Failure, then the connection ends
+	TypeRefused     Type = 3  // peer: CBOR model.Failure, then the connection ends
 	TypeClass       Type = 4  // both: class ID uint32, CBOR Class
 	TypeSubmit      Type = 5  // process: Submit
 	TypeExecute     Type = 6  // peer: Execute
@@ -76,7 +76,7 @@ const (
 	TypeForget   Type = 50 // both: class ID uint32; see longlived.go
 	TypeContinue Type = 51 // process: CBOR Continue
 	TypeVisit    Type = 52 // process: CBOR ProxyAttach; see dedup.go
-	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with raygo.WantLogged
+	TypeLogged   Type = 53 // peer: IDs; to a proxy, the answer to a Want with model.WantLogged
 	TypeArgument Type = 54 // process: IDs, just one; its Put follows, and only makes an argument for one call
 	TypePart     Type = 55 // peer: bytes that begin the payload of the next frame of another type
 	TypeMemoNote Type = 56 // worker: MemoNote
@@ -152,27 +152,27 @@ func (c *cursor) u64() uint64 {
 // bytes reads a uint32 length and that many bytes. They point into the payload.
 func (c *cursor) bytes() []byte { return c.take(int(c.u32())) }
 
-func (c *cursor) task() (t raygo.TaskID) {
+func (c *cursor) task() (t model.TaskID) {
 	copy(t[:], c.take(len(t)))
 	return t
 }
 
-func (c *cursor) object() (o raygo.ObjectID) {
+func (c *cursor) object() (o model.ObjectID) {
 	copy(o[:], c.take(len(o)))
 	return o
 }
 
 // objects reads a counted list of IDs. The count is checked against what is
 // there before anything is allocated.
-func (c *cursor) objects() []raygo.ObjectID {
+func (c *cursor) objects() []model.ObjectID {
 	n := int(c.u32())
-	if c.err == nil && n > len(c.b)/len(raygo.ObjectID{}) {
+	if c.err == nil && n > len(c.b)/len(model.ObjectID{}) {
 		c.err = fmt.Errorf("%w: a list of %d IDs in %d bytes", ErrFrame, n, len(c.b))
 	}
 	if c.err != nil || n == 0 {
 		return nil
 	}
-	ids := make([]raygo.ObjectID, n)
+	ids := make([]model.ObjectID, n)
 	for i := range ids {
 		ids[i] = c.object()
 	}
@@ -191,7 +191,7 @@ func (c *cursor) end(what string) error {
 func u32(b []byte, v uint32) []byte { return binary.LittleEndian.AppendUint32(b, v) }
 func u64(b []byte, v uint64) []byte { return binary.LittleEndian.AppendUint64(b, v) }
 
-func appendIDs(b []byte, ids []raygo.ObjectID) []byte {
+func appendIDs(b []byte, ids []model.ObjectID) []byte {
 	b = u32(b, uint32(len(ids)))
 	for i := range ids {
 		b = append(b, ids[i][:]...)

@@ -1,6 +1,6 @@
 package ipc
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // Placement groups use the frames of tasks. A task or an actor enters a group by
 // Options.Group. It fails with CodeGroupRemoved if the group is removed, or is none of its user's.
@@ -20,7 +20,7 @@ import raygo "github.com/raygo/raygo"
 //
 //	group (20) · meta
 type FoundGroup struct {
-	Group raygo.TaskID
+	Group model.TaskID
 	Meta  []byte
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -40,7 +40,7 @@ func (n *Conn) SendWelcome(w *Welcome, arena *os.File) error {
 }
 
 // Handshake speaks the client's side: Hello, then Welcome or the refusal as a
-// *raygo.Failure. The file is the job's arena, nil for commands.
+// *model.Failure. The file is the job's arena, nil for commands.
 func (n *Conn) Handshake(ctx context.Context, h *Hello) (*Welcome, *os.File, error) {
 	stop := context.AfterFunc(ctx, func() { _ = n.c.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
@@ -151,7 +151,7 @@ func (n *Conn) PassOverflow(f *os.File) { n.overflow = f }
 func (n *Conn) Overflow() *os.File { return n.overflow }
 
 // readWelcome decodes the peer's answer to a Hello. A refusal is returned as the error, a
-// *raygo.Failure.
+// *model.Failure.
 func readWelcome(t Type, p []byte) (*Welcome, error) {
 	switch t {
 	case TypeWelcome:
@@ -161,7 +161,7 @@ func readWelcome(t Type, p []byte) (*Welcome, error) {
 		}
 		return &w, nil
 	case TypeRefused:
-		var f raygo.Failure
+		var f model.Failure
 		if err := Unmarshal(p, &f); err != nil {
 			return nil, err
 		}

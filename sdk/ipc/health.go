@@ -3,7 +3,7 @@ package ipc
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Fault is a reason why a peer cannot run tasks of a job. A peer that has one is unhealthy.
@@ -39,11 +39,11 @@ func (r *NodeRow) Condition() string {
 // maxRefusal bounds the bytes of a refusal's reason.
 const maxRefusal = 1 << 10
 
-// RefusalOf reads what a worker may add to an encoded failure, under keys that raygo.Failure leaves
+// RefusalOf reads what a worker may add to an encoded failure, under keys that model.Failure leaves
 // free: that the task lacked something which other machines may have, such as a module. It is nil for
 // other failures, and for a task whose function has begun, which must not run again. Only the SDKs in stored jobs
 // of 0.7.0 and before report those.
-func RefusalOf(failure []byte) *raygo.Failure {
+func RefusalOf(failure []byte) *model.Failure {
 	var extra struct {
 		Lacks string `cbor:"30,keyasint"`
 		Begun bool   `cbor:"31,keyasint"`
@@ -51,5 +51,5 @@ func RefusalOf(failure []byte) *raygo.Failure {
 	if Unmarshal(failure, &extra) != nil || extra.Lacks == "" || len(extra.Lacks) > maxRefusal || extra.Begun {
 		return nil
 	}
-	return &raygo.Failure{Code: raygo.CodeSetup, Message: extra.Lacks}
+	return &model.Failure{Code: model.CodeSetup, Message: extra.Lacks}
 }

@@ -1,17 +1,17 @@
 package ipc
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // A peer whose Welcome has LongLived lets a process go on for months, in three ways.
 //
-// Its IDs do not run out. The process counts its calls and puts in 64 bits, and raygo.NumberedTask makes the IDs.
+// Its IDs do not run out. The process counts its calls and puts in 64 bits, and model.NumberedTask makes the IDs.
 //
 // Its classes go. Forget says that the sender will not use a class's number again before it has defined that
 // anew. A process sends it for a class that it no longer calls, and a worker gets it for one without tasks.
 //
 // The driver of a detached job can send again what the job has not got. Its first frame is a Continue that
 // names itself. It keeps each Submit and Put until the job's log has it. The answer to a Want of its receipt
-// (raygo.Receipt) proves that for all frames before the Want. When it has attached again, it sends:
+// (model.Receipt) proves that for all frames before the Want. When it has attached again, it sends:
 //
 //  1. a Continue that names itself, a Continue that names its first attachment, and a Want of its receipt
 //  2. if the receipt has a value, which is the ID of the last Submit or Put that the log has: those that came
@@ -26,7 +26,7 @@ import raygo "github.com/raygo/raygo"
 // steps.
 type Continue struct {
 	// First is the process ID of the attachment that the frame names.
-	First raygo.ProcID `cbor:"1,keyasint"`
+	First model.ProcID `cbor:"1,keyasint"`
 	// Done says that the driver has borrowed all that it still holds.
 	Done bool `cbor:"2,keyasint,omitempty"`
 }

@@ -3,7 +3,7 @@ package ipc
 import (
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Mark names one attempt of a task. It is the payload of Resume, Stop, Started, Blocked and
@@ -11,7 +11,7 @@ import (
 //
 //	task (20) · award uint32 · arg uint8
 type Mark struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Award identifies the placement of the task that the mark is about: see Execute.
 	Award uint32
 	// Arg is the BlockKind in Blocked. In Stop it is 1 if the stop is forced, so that the worker
@@ -89,13 +89,13 @@ func AppendUnblocked(b []byte, m Mark) []byte { return AppendMark(b, TypeUnblock
 type CancelRequest struct {
 	// Request is a number of the sender's choice, which the Cancelled frame repeats.
 	Request   uint32
-	Task      raygo.TaskID
+	Task      model.TaskID
 	Force     bool
 	Recursive bool
 
 	// IfWaiting names a task to cancel only if it has not started. Task must then be an ID of the job that no task
 	// has. The outcome is CancelAlreadyDone if it is too late.
-	IfWaiting *raygo.TaskID
+	IfWaiting *model.TaskID
 }
 
 // AppendCancel writes a Cancel frame.
@@ -130,14 +130,14 @@ func ParseCancel(p []byte) (CancelRequest, error) {
 }
 
 // CancelOutcome is the result of a Cancel.
-type CancelOutcome = raygo.CancelOutcome
+type CancelOutcome = model.CancelOutcome
 
 // The outcomes of Cancel.
 const (
-	CancelNeverStarted = raygo.CancelNeverStarted
-	CancelStopped      = raygo.CancelStopped
-	CancelAlreadyDone  = raygo.CancelAlreadyDone
-	CancelUnreachable  = raygo.CancelUnreachable
+	CancelNeverStarted = model.CancelNeverStarted
+	CancelStopped      = model.CancelStopped
+	CancelAlreadyDone  = model.CancelAlreadyDone
+	CancelUnreachable  = model.CancelUnreachable
 )
 
 // AppendCancelled writes a Cancelled frame: request uint32, outcome uint8.
@@ -167,7 +167,7 @@ type Limits struct {
 
 	// Full lists the actors that the process must not call, because they have as many of its
 	// unfinished calls as they may.
-	Full []raygo.TaskID
+	Full []model.TaskID
 }
 
 // AppendLimits writes a Limits frame.
@@ -200,14 +200,14 @@ func ParseLimits(p []byte) (Limits, error) {
 }
 
 // AppendStreamMark writes a frame of type t about a stream: task (20), n uint32.
-func AppendStreamMark(b []byte, t Type, task raygo.TaskID, n uint32) []byte {
+func AppendStreamMark(b []byte, t Type, task model.TaskID, n uint32) []byte {
 	b, at := Begin(b, t)
 	b = append(b, task[:]...)
 	return End(u32(b, n), at)
 }
 
 // ParseStreamMark reads a StreamOpen, StreamTaken, StreamClose or Credit.
-func ParseStreamMark(p []byte) (task raygo.TaskID, n uint32, err error) {
+func ParseStreamMark(p []byte) (task model.TaskID, n uint32, err error) {
 	c := cursor{b: p}
 	task = c.task()
 	n = c.u32()
@@ -218,7 +218,7 @@ func ParseStreamMark(p []byte) (task raygo.TaskID, n uint32, err error) {
 //
 //	task (20) · produced uint32 · ended uint8 · [failure value if ended == 2]
 type StreamState struct {
-	Task raygo.TaskID
+	Task model.TaskID
 
 	// Produced counts the items so far, and Ended says that no more will come. If the stream ended
 	// with a failure, Failure has it, and its Kind is ValueFailed.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // FormatMemo is the Format that marks a call's last argument as a MemoCall. The function does not get that argument.
@@ -62,7 +62,7 @@ type MemoCall struct {
 	// Whole has the peer compare the bytes of all other arguments. Without it, the peer compares only the values
 	// of Refs, which must be among the arguments.
 	Whole bool
-	Refs  []raygo.ObjectID
+	Refs  []model.ObjectID
 	// Inputs has the declared files, folders and globs.
 	Inputs []string
 
@@ -80,7 +80,7 @@ type MemoCall struct {
 //
 //	task (20) · conditions, refusal, changed (each a uint32 and bytes)
 type MemoNote struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Conditions describe the files that the result depends on, in a form that only the SDK reads. A result without
 	// any is reused without a worker.
 	Conditions []byte

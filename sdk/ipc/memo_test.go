@@ -4,12 +4,12 @@ import (
 	"reflect"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func FuzzMemoCall(f *testing.F) {
 	const head = 6 // of an inline argument
-	sample := MemoCall{Whole: true, Refs: []raygo.ObjectID{{1}}, Inputs: []string{"data/", "*.csv"}}
+	sample := MemoCall{Whole: true, Refs: []model.ObjectID{{1}}, Inputs: []string{"data/", "*.csv"}}
 	f.Add(sample.AppendArg(nil)[head:])
 	sample.Batch, sample.Offers = 7, [][]byte{{1, 2}}
 	f.Add(sample.AppendArg(nil)[head:])

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // ArgKind says what an argument is.
@@ -30,8 +30,8 @@ type Arg struct {
 	// object of an ArgRef, or all those of an ArgGather. Stream is the generator's task of an
 	// ArgStream.
 	Bytes  []byte
-	Refs   []raygo.ObjectID
-	Stream raygo.TaskID
+	Refs   []model.ObjectID
+	Stream model.TaskID
 }
 
 // Submit asks for a call.
@@ -41,12 +41,12 @@ type Arg struct {
 // where arguments is count uint8, then each: kind uint8 and its layout, then
 // the refs nested in inline bytes as a counted list.
 type Submit struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Class is the number under which a Class frame has defined the function and its options.
 	Class uint32
 
 	// Parent is the task that makes the call. It is zero in a driver.
-	Parent raygo.TaskID
+	Parent model.TaskID
 
 	Args Args
 }
@@ -58,7 +58,7 @@ type Args struct {
 	List []Arg
 
 	// Nested are the refs inside the inline arguments.
-	Nested []raygo.ObjectID
+	Nested []model.ObjectID
 }
 
 const submitHasParent = 1
@@ -80,7 +80,7 @@ func AppendSubmit(b []byte, s *Submit) []byte {
 }
 
 // AppendArgs writes the argument section of list and nested.
-func AppendArgs(b []byte, list []Arg, nested []raygo.ObjectID) []byte {
+func AppendArgs(b []byte, list []Arg, nested []model.ObjectID) []byte {
 	b = append(b, byte(len(list)))
 	for i := range list {
 		a := &list[i]
@@ -118,7 +118,7 @@ func (c *cursor) args(a *Args) {
 			arg.Format = Format(c.u8())
 			arg.Bytes = c.bytes()
 		case ArgRef:
-			arg.Refs = []raygo.ObjectID{c.object()}
+			arg.Refs = []model.ObjectID{c.object()}
 		case ArgGather:
 			arg.Refs = c.objects()
 		case ArgStream:
@@ -136,8 +136,8 @@ func (c *cursor) args(a *Args) {
 	}
 	a.Nested = c.objects()
 	// Beside the refs of its user, a call may have its function, its actor and each stored argument as a ref.
-	if c.err == nil && refs+len(a.Nested) > raygo.MaxArgs+len(a.List)+1 {
-		c.err = fmt.Errorf("%w: %d refs in the arguments, the limit is %d", ErrFrame, refs+len(a.Nested), raygo.MaxArgs)
+	if c.err == nil && refs+len(a.Nested) > model.MaxArgs+len(a.List)+1 {
+		c.err = fmt.Errorf("%w: %d refs in the arguments, the limit is %d", ErrFrame, refs+len(a.Nested), model.MaxArgs)
 	}
 	if c.err == nil {
 		a.Raw = start[:len(start)-len(c.b)]
@@ -153,7 +153,7 @@ func ParseSubmit(p []byte) (s Submit, err error) {
 // Parse is ParseSubmit for a loop: it uses the room of s.Args.List again.
 func (s *Submit) Parse(p []byte) error {
 	c := cursor{b: p}
-	s.Parent = raygo.TaskID{}
+	s.Parent = model.TaskID{}
 	s.Task = c.task()
 	s.Class = c.u32()
 	if c.u8()&submitHasParent != 0 {
@@ -175,7 +175,7 @@ func ParseArgs(raw []byte) (a Args, err error) {
 //	task (20) · attempt uint32 · award uint32 · class uint32 · arguments ·
 //	count uint32 · count × (object ID (24) · value)
 type Execute struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Attempt numbers the runs of the task, from 0.
 	Attempt uint32
 	// Award identifies this placement of the task. The worker repeats it in its frames about the
@@ -192,7 +192,7 @@ type Execute struct {
 
 // Resolved is an object with its value.
 type Resolved struct {
-	ID    raygo.ObjectID
+	ID    model.ObjectID
 	Value Value
 }
 
@@ -241,7 +241,7 @@ func (e *Execute) Parse(p []byte) error {
 	c.args(&e.Args)
 	e.Args.List, e.Memo = CutMemoCall(e.Args.List)
 	n := int(c.u32())
-	if c.err == nil && n > len(c.b)/len(raygo.ObjectID{}) {
+	if c.err == nil && n > len(c.b)/len(model.ObjectID{}) {
 		c.err = fmt.Errorf("%w: %d values in %d bytes", ErrFrame, n, len(c.b))
 	}
 	for i := 0; i < n && c.err == nil; i++ {
@@ -251,15 +251,15 @@ func (e *Execute) Parse(p []byte) error {
 }
 
 // Status is how an attempt ended.
-type Status = raygo.Status
+type Status = model.Status
 
 // The statuses of a Result.
 const (
-	StatusOK         = raygo.StatusOK
-	StatusFailed     = raygo.StatusFailed
-	StatusRetry      = raygo.StatusRetry
-	StatusNotStarted = raygo.StatusNotStarted
-	StatusCancelled  = raygo.StatusCancelled
+	StatusOK         = model.StatusOK
+	StatusFailed     = model.StatusFailed
+	StatusRetry      = model.StatusRetry
+	StatusNotStarted = model.StatusNotStarted
+	StatusCancelled  = model.StatusCancelled
 )
 
 // Result ends an attempt.
@@ -267,7 +267,7 @@ const (
 //	task (20) · award uint32 · status uint8 · run uint64 (nanoseconds) · items uint32 ·
 //	count uint32 · count × (index uint32 · value · nested refs, a counted list)
 type Result struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Award repeats that of the Execute.
 	Award    uint32
 	Status   Status
@@ -284,7 +284,7 @@ type Outcome struct {
 	// Index is the index of the result among the task's objects.
 	Index  uint32
 	Value  Value
-	Nested []raygo.ObjectID
+	Nested []model.ObjectID
 }
 
 // AppendResult writes a Result frame.
@@ -342,7 +342,7 @@ func (r *Result) Parse(p []byte) error {
 //
 //	task (20) · award uint32 · outcome (as in Result) · [digest uint64 · lenient uint8]
 type Yield struct {
-	Task raygo.TaskID
+	Task model.TaskID
 	// Award repeats that of the Execute.
 	Award   uint32
 	Outcome Outcome

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 var update = flag.Bool("update", false, "write testdata anew")
 
-func sampleTask() raygo.TaskID {
-	return raygo.NewTaskID(raygo.JobID{1, 2, 3, 4, 5, 6, 7, 8}, 0x0102030405060708, 9)
+func sampleTask() model.TaskID {
+	return model.NewTaskID(model.JobID{1, 2, 3, 4, 5, 6, 7, 8}, 0x0102030405060708, 9)
 }
 
 // samples are one frame of each binary layout; their bytes are golden.
@@ -26,11 +26,11 @@ func samples() map[string][]byte {
 	inline := Value{Kind: ValueInline, Format: FormatRaw, Bytes: []byte("abc")}
 	stored := Value{Kind: ValueStored, ID: obj, Offset: 4096, Size: 1 << 20}
 	args := []Arg{
-		{Kind: ArgInline, Bytes: []byte{1}}, {Kind: ArgRef, Refs: []raygo.ObjectID{obj}},
-		{Kind: ArgGather, Refs: []raygo.ObjectID{obj, obj}}, {Kind: ArgStream, Stream: task},
+		{Kind: ArgInline, Bytes: []byte{1}}, {Kind: ArgRef, Refs: []model.ObjectID{obj}},
+		{Kind: ArgGather, Refs: []model.ObjectID{obj, obj}}, {Kind: ArgStream, Stream: task},
 	}
-	raw := AppendArgs(nil, args, []raygo.ObjectID{obj})
-	failure := Value{Kind: ValueFailed, Code: raygo.CodeApp, Bytes: Marshal(raygo.Fail(raygo.CodeApp, "no"))}
+	raw := AppendArgs(nil, args, []model.ObjectID{obj})
+	failure := Value{Kind: ValueFailed, Code: model.CodeApp, Bytes: Marshal(model.Fail(model.CodeApp, "no"))}
 	return map[string][]byte{
 		"submit": AppendSubmit(nil, &Submit{Task: task, Class: 7, Parent: task, Args: Args{Raw: raw}}),
 		"execute": AppendExecute(nil, &Execute{
@@ -40,17 +40,17 @@ func samples() map[string][]byte {
 		"result": AppendResult(nil, &Result{
 			Task: task, Award: 2, Status: StatusOK, RunNanos: 5, Items: 1, Outcomes: []Outcome{
 				{Index: 0, Value: Value{Kind: ValueComposite, Parts: 2}},
-				{Index: 1, Value: failure, Nested: []raygo.ObjectID{obj}},
+				{Index: 1, Value: failure, Nested: []model.ObjectID{obj}},
 			},
 		}),
 		"yield":        AppendYield(nil, &Yield{Task: task, Award: 2, Outcome: Outcome{Index: 4, Value: inline}}),
 		"ready":        AppendReady(nil, obj, &Value{Kind: ValueElsewhere, Size: 9}),
-		"put":          AppendPut(nil, obj, &inline, []raygo.ObjectID{obj}),
+		"put":          AppendPut(nil, obj, &inline, []model.ObjectID{obj}),
 		"alloc":        AppendAlloc(nil, obj, 1<<30),
 		"replicate":    AppendReplicate(nil, obj, 3),
-		"want":         AppendWant(nil, WantLocal, []raygo.ObjectID{obj}),
-		"release":      AppendIDs(nil, TypeRelease, []raygo.ObjectID{obj, obj}),
-		"keep":         AppendIDs(nil, TypeKeep, []raygo.ObjectID{obj}),
+		"want":         AppendWant(nil, WantLocal, []model.ObjectID{obj}),
+		"release":      AppendIDs(nil, TypeRelease, []model.ObjectID{obj, obj}),
+		"keep":         AppendIDs(nil, TypeKeep, []model.ObjectID{obj}),
 		"blocked":      AppendBlocked(nil, Mark{Task: task, Award: 2, Arg: uint8(BlockWait)}),
 		"returned":     AppendReturned(nil, []Mark{{Task: task, Award: 2}}),
 		"cancel":       AppendCancel(nil, CancelRequest{Request: 1, Task: task, Force: true, Recursive: true}),
@@ -62,8 +62,8 @@ func samples() map[string][]byte {
 			&Hello{Role: RoleDriver, Program: "p", Functions: map[string]string{"main.f": "s"}})),
 		"goodbye": AppendBody(nil, TypeGoodbye, &Goodbye{State: JobFailed, Reason: "no"}),
 		"context_over": AppendBody(nil, TypeContextOver,
-			&ContextOver{Calls: []uint32{1, 4}, Why: raygo.Fail(raygo.CodeCancelled, "no")}),
-		"class": AppendNumbered(nil, TypeClass, 7, &Class{Function: "main.f", Options: raygo.DefaultOptions()}),
+			&ContextOver{Calls: []uint32{1, 4}, Why: model.Fail(model.CodeCancelled, "no")}),
+		"class": AppendNumbered(nil, TypeClass, 7, &Class{Function: "main.f", Options: model.DefaultOptions()}),
 	}
 }
 
@@ -111,7 +111,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 	r, err := ParseResult(all["result"][headerLen:])
 	if err != nil || len(r.Outcomes) != 2 || r.Outcomes[0].Value.Parts != 2 ||
-		r.Outcomes[1].Value.Code != raygo.CodeApp {
+		r.Outcomes[1].Value.Code != model.CodeApp {
 		t.Fatalf("result: %+v, %v", r, err)
 	}
 	st, err := ParseStreamState(all["stream_state"][headerLen:])

@@ -3,11 +3,11 @@ package ipc
 import (
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // AppendReady writes a Ready frame: object ID (24), value.
-func AppendReady(b []byte, id raygo.ObjectID, v *Value) []byte {
+func AppendReady(b []byte, id model.ObjectID, v *Value) []byte {
 	b, at := Begin(b, TypeReady)
 	b = append(b, id[:]...)
 	b = v.Append(b)
@@ -23,7 +23,7 @@ func ParseReady(p []byte) (r Resolved, err error) {
 }
 
 // AppendPut writes a Put frame: object ID (24), value, nested refs.
-func AppendPut(b []byte, id raygo.ObjectID, v *Value, nested []raygo.ObjectID) []byte {
+func AppendPut(b []byte, id model.ObjectID, v *Value, nested []model.ObjectID) []byte {
 	b, at := Begin(b, TypePut)
 	b = append(b, id[:]...)
 	b = v.Append(b)
@@ -32,7 +32,7 @@ func AppendPut(b []byte, id raygo.ObjectID, v *Value, nested []raygo.ObjectID) [
 }
 
 // ParsePut reads a Put payload; the result points into it.
-func ParsePut(p []byte) (r Resolved, nested []raygo.ObjectID, err error) {
+func ParsePut(p []byte) (r Resolved, nested []model.ObjectID, err error) {
 	c := cursor{b: p}
 	r.ID = c.object()
 	r.Value = c.value()
@@ -42,14 +42,14 @@ func ParsePut(p []byte) (r Resolved, nested []raygo.ObjectID, err error) {
 
 // AppendReplicate writes a Replicate frame. copies is the total number of peers that should hold
 // the object.
-func AppendReplicate(b []byte, id raygo.ObjectID, copies uint32) []byte {
+func AppendReplicate(b []byte, id model.ObjectID, copies uint32) []byte {
 	b, at := Begin(b, TypeReplicate)
 	b = append(b, id[:]...)
 	return End(u32(b, copies), at)
 }
 
 // ParseReplicate reads a Replicate payload.
-func ParseReplicate(p []byte) (id raygo.ObjectID, copies uint32, err error) {
+func ParseReplicate(p []byte) (id model.ObjectID, copies uint32, err error) {
 	c := cursor{b: p}
 	id = c.object()
 	copies = c.u32()
@@ -57,14 +57,14 @@ func ParseReplicate(p []byte) (id raygo.ObjectID, copies uint32, err error) {
 }
 
 // AppendAlloc writes an Alloc frame: room for size bytes of the object.
-func AppendAlloc(b []byte, id raygo.ObjectID, size uint64) []byte {
+func AppendAlloc(b []byte, id model.ObjectID, size uint64) []byte {
 	b, at := Begin(b, TypeAlloc)
 	b = append(b, id[:]...)
 	return End(u64(b, size), at)
 }
 
 // ParseAlloc reads an Alloc payload.
-func ParseAlloc(p []byte) (id raygo.ObjectID, size uint64, err error) {
+func ParseAlloc(p []byte) (id model.ObjectID, size uint64, err error) {
 	c := cursor{b: p}
 	id = c.object()
 	size = c.u64()
@@ -73,7 +73,7 @@ func ParseAlloc(p []byte) (id raygo.ObjectID, size uint64, err error) {
 
 // AppendAlloced writes an Alloced frame: a ValueStored with the place, or a
 // ValueFailed.
-func AppendAlloced(b []byte, id raygo.ObjectID, v *Value) []byte {
+func AppendAlloced(b []byte, id model.ObjectID, v *Value) []byte {
 	b, at := Begin(b, TypeAlloced)
 	b = append(b, id[:]...)
 	return End(v.Append(b), at)
@@ -89,24 +89,24 @@ func ParseAlloced(p []byte) (Resolved, error) {
 }
 
 // WantMode says how much of an object is wanted.
-type WantMode = raygo.WantMode
+type WantMode = model.WantMode
 
 // The modes of Want.
 const (
-	WantValue  = raygo.WantValue
-	WantLocal  = raygo.WantLocal
-	WantExists = raygo.WantExists
+	WantValue  = model.WantValue
+	WantLocal  = model.WantLocal
+	WantExists = model.WantExists
 )
 
 // AppendWant writes a Want frame: mode uint8, counted IDs.
-func AppendWant(b []byte, mode WantMode, ids []raygo.ObjectID) []byte {
+func AppendWant(b []byte, mode WantMode, ids []model.ObjectID) []byte {
 	b, at := Begin(b, TypeWant)
 	b = append(b, byte(mode))
 	return End(appendIDs(b, ids), at)
 }
 
 // ParseWant reads a Want payload.
-func ParseWant(p []byte) (WantMode, []raygo.ObjectID, error) {
+func ParseWant(p []byte) (WantMode, []model.ObjectID, error) {
 	c := cursor{b: p}
 	m := WantMode(c.u8())
 	ids := c.objects()
@@ -115,13 +115,13 @@ func ParseWant(p []byte) (WantMode, []raygo.ObjectID, error) {
 
 // AppendIDs writes a frame of type t that is a counted list of object IDs:
 // Release, Borrow, Unpin, Abandon, Keep, LetGo.
-func AppendIDs(b []byte, t Type, ids []raygo.ObjectID) []byte {
+func AppendIDs(b []byte, t Type, ids []model.ObjectID) []byte {
 	b, at := Begin(b, t)
 	return End(appendIDs(b, ids), at)
 }
 
 // ParseIDs reads a counted list of object IDs.
-func ParseIDs(p []byte) ([]raygo.ObjectID, error) {
+func ParseIDs(p []byte) ([]model.ObjectID, error) {
 	c := cursor{b: p}
 	ids := c.objects()
 	return ids, c.end("IDs")

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -39,7 +39,7 @@ func endInParts(b []byte, at int) []byte {
 func (r *Result) Size() (size int) {
 	for i := range r.Outcomes {
 		o := &r.Outcomes[i]
-		size += 4 + o.Value.size() + 4 + len(o.Nested)*len(raygo.ObjectID{})
+		size += 4 + o.Value.size() + 4 + len(o.Nested)*len(model.ObjectID{})
 	}
 	return size
 }

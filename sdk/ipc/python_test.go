@@ -21,7 +21,7 @@ const pythonNumbersFile = "testdata/python-numbers.txt"
 // error: the peer skips a field that it does not know. So this test compares the two sources.
 func TestPythonHasGosNumbers(t *testing.T) {
 	inGo := goNumbers(t, "ipc", ".")
-	maps.Copy(inGo, goNumbers(t, "raygo", "../.."))
+	maps.Copy(inGo, goNumbers(t, "model", "../../internal/model"))
 	for module, goNames := range sharedNumbers(t) {
 		inPython := pythonNumbers(t, module)
 		sharedLines := map[int]bool{}

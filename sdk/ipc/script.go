@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // ScriptName is the name of the task that runs the program of a submitted job. It has no parent, and
@@ -60,10 +60,10 @@ type Script struct {
 	Metadata map[string]string `cbor:"5,keyasint,omitempty"`
 
 	// The peer makes the options of the task from these.
-	CPU      raygo.Quantity            `cbor:"6,keyasint,omitempty"`
-	GPU      raygo.Quantity            `cbor:"7,keyasint,omitempty"`
+	CPU      model.Quantity            `cbor:"6,keyasint,omitempty"`
+	GPU      model.Quantity            `cbor:"7,keyasint,omitempty"`
 	Memory   int64                     `cbor:"8,keyasint,omitempty"`
-	Custom   map[string]raygo.Quantity `cbor:"9,keyasint,omitempty"`
+	Custom   map[string]model.Quantity `cbor:"9,keyasint,omitempty"`
 	Selector string                    `cbor:"10,keyasint,omitempty"`
 	// Elsewhere says that the program must not run at the peer that takes the submission. It waits
 	// for another.
@@ -84,9 +84,9 @@ func (s *Script) Check() error {
 	if n := len(Marshal(s)); n > MaxScript {
 		return fmt.Errorf("the job's name, command and metadata have %d bytes, and the limit is %d", n, MaxScript)
 	}
-	o := raygo.Options{CPU: s.CPU, GPU: s.GPU, Memory: s.Memory, Custom: s.Custom}
-	if !o.InRange() || len(s.Custom) > raygo.MaxCustom {
-		return fmt.Errorf("the program asks for a negative amount, or for over %d custom resources", raygo.MaxCustom)
+	o := model.Options{CPU: s.CPU, GPU: s.GPU, Memory: s.Memory, Custom: s.Custom}
+	if !o.InRange() || len(s.Custom) > model.MaxCustom {
+		return fmt.Errorf("the program asks for a negative amount, or for over %d custom resources", model.MaxCustom)
 	}
 	return nil
 }
@@ -129,15 +129,15 @@ var scriptExited = regexp.MustCompile(`the program ended with exit code (\d{1,3}
 
 // ScriptEnd says how a job ends whose task ScriptName has ended with a failure, or with nil. The exit
 // code is nil if the program did not end by itself.
-func ScriptEnd(f *raygo.Failure) (end Goodbye, exitCode *int) {
+func ScriptEnd(f *model.Failure) (end Goodbye, exitCode *int) {
 	if f == nil {
 		return Goodbye{State: JobFinished}, new(int)
 	}
-	if f.Code == raygo.CodeCancelled {
+	if f.Code == model.CodeCancelled {
 		return Goodbye{State: JobStopped, Reason: "its program was cancelled"}, nil
 	}
 	reason := "its program did not run to its end: " + f.Message
-	if found := scriptExited.FindStringSubmatch(f.Message); found != nil && f.Code == raygo.CodeApp {
+	if found := scriptExited.FindStringSubmatch(f.Message); found != nil && f.Code == model.CodeApp {
 		code, _ := strconv.Atoi(found[1]) // it has three digits at most
 		reason, exitCode = found[0], &code
 	}

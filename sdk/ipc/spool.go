@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 )
 
@@ -20,7 +20,7 @@ const (
 	lengthBits = 16 // the head's low bits count the spooled bytes; the others say where in the stream they begin
 	spoolMost  = spoolSize - spoolHead
 	// authorSize is the size of the task ID that follows the spool in its file.
-	authorSize = len(raygo.TaskID{})
+	authorSize = len(model.TaskID{})
 )
 
 // OfferSpool makes a spool, which SendWelcome passes on. When the connection ends, Read goes on with
@@ -49,7 +49,7 @@ func (n *Conn) mapSpool(fd int) {
 }
 
 // SetAuthor tells the other side that output is of this task from now on. The pipes must be empty.
-func (n *Conn) SetAuthor(task raygo.TaskID) {
+func (n *Conn) SetAuthor(task model.TaskID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.spool != nil && n.err == nil {
@@ -59,7 +59,7 @@ func (n *Conn) SetAuthor(task raygo.TaskID) {
 
 // Author returns what the other side has last given to SetAuthor, or zero. It reports false if there is no spool,
 // or no longer. Any goroutine may call it.
-func (n *Conn) Author() (task raygo.TaskID, ok bool) {
+func (n *Conn) Author() (task model.TaskID, ok bool) {
 	if n.spoolFile == nil {
 		return task, false
 	}

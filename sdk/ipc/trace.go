@@ -1,6 +1,6 @@
 package ipc
 
-import raygo "github.com/raygo/raygo"
+import "github.com/raygo/raygo/internal/model"
 
 // SpanContext identifies a call's trace and parent span, like a W3C traceparent.
 type SpanContext struct {
@@ -45,7 +45,7 @@ func SpanOf(raw []byte) (c SpanContext) {
 
 // AttemptSpan derives the span ID of an attempt. Peer and worker both compute it, so they need not
 // exchange it.
-func AttemptSpan(task raygo.TaskID, attempt uint32) (id [8]byte) {
+func AttemptSpan(task model.TaskID, attempt uint32) (id [8]byte) {
 	h := uint64(14695981039346656037) // FNV-1a
 	mix := func(b byte) { h = (h ^ uint64(b)) * 1099511628211 }
 	for _, b := range task {

@@ -3,7 +3,7 @@ package ipc
 import (
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // ValueKind says where a value's bytes are.
@@ -20,13 +20,13 @@ const (
 )
 
 // Format says how a value's bytes are to be read.
-type Format = raygo.Format
+type Format = model.Format
 
 // The formats of a value.
 const (
-	FormatCBOR = raygo.FormatCBOR
-	FormatRaw  = raygo.FormatRaw
-	FormatGo   = raygo.FormatGo
+	FormatCBOR = model.FormatCBOR
+	FormatRaw  = model.FormatRaw
+	FormatGo   = model.FormatGo
 )
 
 // Value is an outcome or an argument as it travels.
@@ -34,14 +34,14 @@ type Value struct {
 	Kind   ValueKind
 	Format Format
 
-	// Bytes is the encoded value of a ValueInline. For a ValueFailed it is a raygo.Failure in CBOR,
+	// Bytes is the encoded value of a ValueInline. For a ValueFailed it is a model.Failure in CBOR,
 	// and Code repeats that failure's code.
-	Code  raygo.Code
+	Code  model.Code
 	Bytes []byte
 
 	// ID and Offset belong to a ValueStored: the object, and where its bytes begin in the job's
 	// arena. Size is their length, which a ValueElsewhere has too.
-	ID     raygo.ObjectID
+	ID     model.ObjectID
 	Offset uint64
 	Size   uint64
 
@@ -115,12 +115,12 @@ func (c *cursor) value() (v Value) {
 			c.err = fmt.Errorf("%w: stored value at %d of %d bytes", ErrFrame, v.Offset, v.Size)
 		}
 	case ValueFailed:
-		v.Code = raygo.Code(c.u8())
+		v.Code = model.Code(c.u8())
 		v.Bytes = c.bytes()
 	case ValueComposite:
 		v.Parts = c.u32()
-		if c.err == nil && v.Parts > raygo.MaxReturns {
-			c.err = fmt.Errorf("%w: composite of %d parts, the limit is %d", ErrFrame, v.Parts, raygo.MaxReturns)
+		if c.err == nil && v.Parts > model.MaxReturns {
+			c.err = fmt.Errorf("%w: composite of %d parts, the limit is %d", ErrFrame, v.Parts, model.MaxReturns)
 		}
 	case ValueElsewhere:
 		format := c.u8()

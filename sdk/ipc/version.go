@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A stored job contains its SDK, so a peer serves every version of the protocol that was ever released. Programs speak
@@ -18,12 +18,12 @@ const (
 )
 
 // OtherVersion is the refusal of a program that speaks another version of the protocol than its peer.
-func OtherVersion(program, peer uint16) *raygo.Failure {
+func OtherVersion(program, peer uint16) *model.Failure {
 	remedy := "install the peer's release, and rebuild a Go program with it"
 	if program > peer {
 		remedy = "stop all peers, install the program's release, and start them with their data directories"
 	}
-	return raygo.Fail(raygo.CodeRefused, "this program is of %s, and its peer of %s: %s",
+	return model.Fail(model.CodeRefused, "this program is of %s, and its peer of %s: %s",
 		releasesOf(program), releasesOf(peer), remedy)
 }
 
@@ -35,7 +35,7 @@ func releasesOf(version uint16) string {
 }
 
 // explainRefusal replaces the text with which a peer of version 1 refuses this build, since that names no release.
-func explainRefusal(f *raygo.Failure) *raygo.Failure {
+func explainRefusal(f *model.Failure) *model.Failure {
 	if strings.Contains(f.Message, "this peer 1 to 1:") {
 		return OtherVersion(MaxVersion, 1)
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -54,7 +54,7 @@ func (s *service) mayStall() bool {
 }
 
 // retains reports whether the owner keeps an argument in order to make a result again that is still awaited.
-func (s *service) retains(id raygo.ObjectID) bool {
+func (s *service) retains(id model.ObjectID) bool {
 	return s != nil && slices.ContainsFunc(s.w.Calls, func(c *Call) bool {
 		if !c.retries || !c.large || !slices.Contains(c.deps, id) {
 			return false
@@ -66,7 +66,7 @@ func (s *service) retains(id raygo.ObjectID) bool {
 
 // isAwaitedApart reports whether a caller that is cut off from the owner waits for an object. The owner may not have
 // heard of its call.
-func (s *service) isAwaitedApart(id raygo.ObjectID) bool {
+func (s *service) isAwaitedApart(id model.ObjectID) bool {
 	return s != nil && slices.ContainsFunc(s.w.Calls, func(c *Call) bool {
 		return c.by.attached() && c.by.open[id] != nil && c.by.p != s.j.owner && !s.w.linked(c.by.p, s.j.owner)
 	})
@@ -106,7 +106,7 @@ func (s *service) checkQuiet() {
 	s.checkCounters(held)
 	s.checkBundles(held)
 	for _, p := range w.peers {
-		if total, free := p.core.Capacity(); total[raygo.CPU]-free[raygo.CPU] != held[p] {
+		if total, free := p.core.Capacity(); total[model.CPU]-free[model.CPU] != held[p] {
 			w.Fail("law 3: %s has %v of %v free, and its counters and bundles hold %v", p.Name, free, total, held[p])
 		}
 	}
@@ -155,7 +155,7 @@ func (s *service) checkBundles(held map[*Peer]float64) {
 	for _, p := range s.w.peers {
 		for _, b := range p.core.Bundles() {
 			have = append(have, fmt.Sprintf("%s/%d at %s", show(b.Group), b.Index, p.Name))
-			held[p] += b.Total[raygo.CPU]
+			held[p] += b.Total[model.CPU]
 		}
 	}
 	for _, v := range s.j.owner.core.Groups() {

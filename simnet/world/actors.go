@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -23,7 +23,7 @@ func Actors(seed uint64, o Options) *World {
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 10*time.Millisecond), Jitter: d.time(1, 5*time.Millisecond)}
 	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
 	for range d.n(3, 5) {
-		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 4 * raygo.Unit}})
+		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 4 * model.Unit}})
 	}
 	w := New(d.cfg)
 	s := &service{w: w, harmless: seed%4 < 2, callers: map[*Peer]*actorCaller{}}
@@ -60,7 +60,7 @@ func Actors(seed uint64, o Options) *World {
 }
 
 // large is a size in bytes at which a value goes into the store and not into a message.
-const large = 2 * raygo.InlineLimit
+const large = 2 * model.InlineLimit
 
 // service holds the actors and placement groups of a world made by [Actors], and the programs that
 // call them. All belong to the one job j.
@@ -97,7 +97,7 @@ type service struct {
 
 // counter is an actor that answers each call with the number of calls that it has run.
 type counter struct {
-	id raygo.TaskID
+	id model.TaskID
 
 	// killed is set once a program has asked to kill the counter.
 	killed bool
@@ -105,7 +105,7 @@ type counter struct {
 
 // placementGroup is what the world has observed of a placement group.
 type placementGroup struct {
-	id raygo.TaskID
+	id model.TaskID
 
 	// at names the peer of each bundle when all were first seen placed. It is nil until then.
 	at []string
@@ -115,7 +115,7 @@ type placementGroup struct {
 }
 
 // define adds a class to the program and returns its index.
-func (s *service) define(o raygo.Options) int {
+func (s *service) define(o model.Options) int {
 	g := s.j.Program
 	g.Classes = append(g.Classes, Class{Options: o})
 	return len(g.Classes) - 1
@@ -125,34 +125,34 @@ func (s *service) define(o raygo.Options) int {
 func (d *plan) create(s *service) {
 	j, w := s.j, s.w
 	s.seq = uint32(len(j.nodes))
-	submit := func(o raygo.Options) raygo.TaskID {
+	submit := func(o model.Options) model.TaskID {
 		s.seq++
-		id := raygo.NewTaskID(j.ID, j.proc, s.seq)
+		id := model.NewTaskID(j.ID, j.proc, s.seq)
 		j.owner.step(&msg.Submit{Task: id, Class: j.owner.classID(j, s.define(o)), Proc: j.proc})
 		return id
 	}
 	for range 2 {
-		bundles := slices.Repeat([]raygo.Bundle{{CPU: raygo.Unit}}, d.n(1, 2))
-		o := &raygo.GroupOptions{Bundles: bundles, Strategy: raygo.GroupStrategy(d.n(0, int(raygo.GroupStrictSpread)))}
-		id := submit(raygo.Options{Request: &raygo.Request{Op: raygo.OpCreateGroup, Group: o}})
+		bundles := slices.Repeat([]model.Bundle{{CPU: model.Unit}}, d.n(1, 2))
+		o := &model.GroupOptions{Bundles: bundles, Strategy: model.GroupStrategy(d.n(0, int(model.GroupStrictSpread)))}
+		id := submit(model.Options{Request: &model.Request{Op: model.OpCreateGroup, Group: o}})
 		s.groups = append(s.groups, &placementGroup{id: id})
 	}
 	for i := range d.n(3, 5) {
-		o := raygo.Options{MaxRetries: -d.n(0, 1), Actor: &raygo.ActorOptions{Class: "Counter"}}
+		o := model.Options{MaxRetries: -d.n(0, 1), Actor: &model.ActorOptions{Class: "Counter"}}
 		if i == 0 {
-			o.CPU, o.Group = raygo.Unit, &raygo.Membership{ID: s.groups[0].id}
+			o.CPU, o.Group = model.Unit, &model.Membership{ID: s.groups[0].id}
 		} else {
 			at := w.peers[d.n(0, len(w.peers)-1)]
-			o.CPU, o.Strategy = raygo.Unit/4, raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.Name, Soft: true}
+			o.CPU, o.Strategy = model.Unit/4, model.Strategy{Kind: model.StrategyAffinity, Peer: at.Name, Soft: true}
 		}
 		s.counters = append(s.counters, &counter{id: submit(o)})
 	}
 	for retries := range s.methods {
-		o := raygo.Options{MaxRetries: -retries, NumReturns: 1, Method: &raygo.MethodOptions{}}
+		o := model.Options{MaxRetries: -retries, NumReturns: 1, Method: &model.MethodOptions{}}
 		s.methods[retries] = s.define(o)
 	}
-	s.kill = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpKillActor}})
-	s.remove = s.define(raygo.Options{Request: &raygo.Request{Op: raygo.OpRemoveGroup}})
+	s.kill = s.define(model.Options{Request: &model.Request{Op: model.OpKillActor}})
+	s.remove = s.define(model.Options{Request: &model.Request{Op: model.OpRemoveGroup}})
 }
 
 // outage is a planned fault that begins at the moment at. Its kind is one of the constants below.

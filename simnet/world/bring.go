@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,7 +14,7 @@ import (
 // flight is the transfer of one object to peer p. All who need the object there share one flight.
 type flight struct {
 	p    *Peer
-	id   raygo.ObjectID
+	id   model.ObjectID
 	size uint64
 
 	// named is true if the object's content hash (CID) is known, so that any holder's bytes can be
@@ -195,7 +195,7 @@ func (p *Peer) sees(q *Peer) bool {
 }
 
 // knows reports whether the peer believes that a job is still running.
-func (p *Peer) knows(job raygo.JobID) bool {
+func (p *Peer) knows(job model.JobID) bool {
 	j := p.w.byJob[job]
 	return p.programs[job] != nil || j != nil && j.owner == p && !j.over
 }
@@ -204,7 +204,7 @@ func (p *Peer) knows(job raygo.JobID) bool {
 // After a success it stays until the core has the arguments unpinned.
 type fetching struct {
 	// pinned are the arguments that have arrived. Each holds one pin for this fetch.
-	pinned []raygo.ObjectID
+	pinned []model.ObjectID
 
 	// left counts the arguments that have neither arrived nor failed.
 	left int
@@ -224,7 +224,7 @@ func (p *Peer) fetch(e *msg.Fetch) {
 		p.at(ipcDelay, func() {
 			if wanted() {
 				delete(p.fetches, key)
-				f.failed.Failure = raygo.Fail(raygo.CodeStoreFull, "its arguments are larger than the store")
+				f.failed.Failure = model.Fail(model.CodeStoreFull, "its arguments are larger than the store")
 				p.step(&f.failed)
 			}
 		})
@@ -282,7 +282,7 @@ func (p *Peer) fits(e *msg.Fetch) bool {
 
 // missing notes an object that cannot be had, once for each peer that says it does not
 // have it.
-func (f *fetching) missing(id raygo.ObjectID, lacks []string) {
+func (f *fetching) missing(id model.ObjectID, lacks []string) {
 	if len(lacks) == 0 {
 		lacks = []string{""}
 	}
@@ -309,7 +309,7 @@ func (p *Peer) fetched(f *fetching) {
 		}
 	}
 	p.w.laws.notFound(p, e.Missing)
-	e.Failure = raygo.Fail(raygo.CodeObjectLost, "%d argument(s) were not to be had", len(e.Missing))
+	e.Failure = model.Fail(model.CodeObjectLost, "%d argument(s) were not to be had", len(e.Missing))
 	p.step(e)
 }
 
@@ -326,7 +326,7 @@ func (p *Peer) unpinArgs(e *msg.Unpin) {
 const view = 100 * time.Millisecond
 
 // pinHere pins an object, bringing it if it is not here. src is nil if nobody else has it.
-func (p *Peer) pinHere(id raygo.ObjectID, src *msg.Source, wanted func() bool, done func(ok bool, lacks []string)) {
+func (p *Peer) pinHere(id model.ObjectID, src *msg.Source, wanted func() bool, done func(ok bool, lacks []string)) {
 	if took, ok := p.pin(id); ok {
 		p.at(took, func() { done(true, nil) })
 	} else if src != nil {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -67,19 +67,19 @@ func (r *run) failsToLoad() bool {
 	k := r.k
 	b := &k.p.m.Broken
 	if k.p.w.now < b.Until && b.Sick {
-		why := msg.Fail(raygo.Fail(raygo.CodeApp, "stale file handle"))
-		r.later(time.Millisecond, func() { r.report(raygo.StatusRetry, []msg.Outcome{{Value: why}}) })
+		why := msg.Fail(model.Fail(model.CodeApp, "stale file handle"))
+		r.later(time.Millisecond, func() { r.report(model.StatusRetry, []msg.Outcome{{Value: why}}) })
 		return true
 	}
 	if k.p.w.now >= b.Until || !b.LacksModule {
 		return false
 	}
 	r.later(time.Millisecond, func() {
-		why := raygo.Fail(raygo.CodeSetup, "no module named x")
+		why := model.Fail(model.CodeSetup, "no module named x")
 		r.end()
 		k.queue = k.queue[1:]
 		k.p.step(&msg.Result{
-			Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: raygo.StatusFailed,
+			Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: model.StatusFailed,
 			Outcomes: []msg.Outcome{{Value: msg.Fail(why)}}, Refusal: why,
 		})
 		k.next()

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -22,14 +22,14 @@ type Call struct {
 	Answered bool
 
 	// Failed is the code that the call failed with, or 0.
-	Failed raygo.Code
+	Failed model.Code
 
 	// Incarnation and Count are the answer. Incarnation numbers the process that ran the call, from
 	// 1 in the order of all counters' starts. Count is how many calls that process had begun, this
 	// one included.
 	Incarnation, Count uint32
 
-	id raygo.TaskID
+	id model.TaskID
 	by *actorCaller
 
 	// retries is true if the call may be run again after a failure.
@@ -39,7 +39,7 @@ type Call struct {
 	large bool
 
 	// deps are the objects that the call takes as arguments.
-	deps []raygo.ObjectID
+	deps []model.ObjectID
 
 	// runs counts how often a counter has begun the call.
 	runs int
@@ -49,17 +49,17 @@ type Call struct {
 type actorCaller struct {
 	s    *service
 	p    *Peer
-	proc raygo.ProcID
+	proc model.ProcID
 
 	// seq is the sequence number in the latest task ID that this process has made.
 	seq uint32
 
 	// open maps the result of each unanswered call to the function that takes its notification.
-	open map[raygo.ObjectID]func(*msg.Notify)
+	open map[model.ObjectID]func(*msg.Notify)
 }
 
-func (s *service) newCaller(p *Peer, proc raygo.ProcID) *actorCaller {
-	return &actorCaller{s: s, p: p, proc: proc, open: map[raygo.ObjectID]func(*msg.Notify){}}
+func (s *service) newCaller(p *Peer, proc model.ProcID) *actorCaller {
+	return &actorCaller{s: s, p: p, proc: proc, open: map[model.ObjectID]func(*msg.Notify){}}
 }
 
 // attached reports whether the caller's process is there, and has its job.
@@ -106,7 +106,7 @@ func (s *service) calls(n int, within time.Duration) {
 		w.after(w.between(0, within), func() {
 			c, actor := s.someCaller(), w.rng.IntN(len(s.counters))
 			for i := w.rng.IntN(3); c != nil && i >= 0; i-- {
-				c.call(actor, raygo.TaskID{}, func() {})
+				c.call(actor, model.TaskID{}, func() {})
 			}
 		})
 	}
@@ -120,43 +120,43 @@ func (s *service) endSome() {
 	}
 	a, g := s.counters[len(s.counters)-1], s.groups[len(s.groups)-1]
 	a.killed, g.removed = true, true
-	c.submit(s.kill, &msg.Submit{Nested: []raygo.ObjectID{a.id.Object(raygo.HandleIndex)}})
+	c.submit(s.kill, &msg.Submit{Nested: []model.ObjectID{a.id.Object(model.HandleIndex)}})
 	c.submit(s.remove, &msg.Submit{Args: g.id[:]})
 }
 
-func (c *actorCaller) nextID() raygo.TaskID {
+func (c *actorCaller) nextID() model.TaskID {
 	c.seq++
-	return raygo.NewTaskID(c.s.j.ID, c.proc, c.seq)
+	return model.NewTaskID(c.s.j.ID, c.proc, c.seq)
 }
 
-func (c *actorCaller) submit(class int, e *msg.Submit) raygo.TaskID {
+func (c *actorCaller) submit(class int, e *msg.Submit) model.TaskID {
 	e.Task, e.Class, e.Proc = c.nextID(), c.p.classID(c.s.j, class), c.proc
 	c.p.step(e)
 	return e.Task
 }
 
 // someArguments draws none, a stored value, or the result of a task that is yet to run.
-func (c *actorCaller) someArguments() []raygo.ObjectID {
+func (c *actorCaller) someArguments() []model.ObjectID {
 	switch c.s.w.rng.IntN(10) {
 	case 0:
 		id := c.nextID().Object(0)
 		c.p.step(&msg.Put{Object: id, Proc: c.proc, Value: c.p.keep(id, c.s.w.storedSize(large), content{})})
-		return []raygo.ObjectID{id}
+		return []model.ObjectID{id}
 	case 1:
-		return []raygo.ObjectID{c.submit(0, &msg.Submit{Args: args(c.s.argument)}).Object(0)}
+		return []model.ObjectID{c.submit(0, &msg.Submit{Args: args(c.s.argument)}).Object(0)}
 	}
 	return nil
 }
 
 // call calls a counter, and runs then when the result or a failure has come. parent is the call
 // that a counter is serving while it makes this one, and zero for a program.
-func (c *actorCaller) call(actor int, parent raygo.TaskID, then func()) {
+func (c *actorCaller) call(actor int, parent model.TaskID, then func()) {
 	s, w := c.s, c.s.w
 	retries := w.rng.IntN(4) / 3
 	call := &Call{Actor: actor, From: w.now, by: c, retries: retries > 0, large: w.chance(0.1)}
 	e := &msg.Submit{
 		Parent: parent, Args: args(len(w.Calls)), Deps: c.someArguments(),
-		Nested: []raygo.ObjectID{s.counters[actor].id.Object(raygo.HandleIndex)},
+		Nested: []model.ObjectID{s.counters[actor].id.Object(model.HandleIndex)},
 	}
 	w.Calls = append(w.Calls, call)
 	call.deps = e.Deps
@@ -172,11 +172,11 @@ func (c *actorCaller) call(actor int, parent raygo.TaskID, then func()) {
 			if failed {
 				s.failed(call, &n.Value)
 			}
-			c.p.step(&msg.Release{Proc: c.proc, Objects: []raygo.ObjectID{result}})
+			c.p.step(&msg.Release{Proc: c.proc, Objects: []model.ObjectID{result}})
 			then()
 		})
 	}
-	c.p.step(&msg.Want{Proc: c.proc, Objects: []raygo.ObjectID{result}})
+	c.p.step(&msg.Want{Proc: c.proc, Objects: []model.ObjectID{result}})
 	if len(e.Deps) > 0 {
 		c.p.step(&msg.Release{Proc: c.proc, Objects: e.Deps})
 	}
@@ -214,7 +214,7 @@ type incarnation struct {
 
 	// last has, for each caller, the sequence number of the latest call that was begun for the
 	// first time.
-	last map[raygo.ProcID]uint32
+	last map[model.ProcID]uint32
 }
 
 // execute handles a task if it is a counter's constructor or a call of a counter, and reports
@@ -236,7 +236,7 @@ func (s *service) execute(k *worker, e *msg.Execute) bool {
 	}
 	k.actor = &incarnation{
 		actorCaller: s.newCaller(k.p, k.proc), k: k, creation: e, actor: actor, number: uint32(len(s.incarnations) + 1),
-		last: map[raygo.ProcID]uint32{},
+		last: map[model.ProcID]uint32{},
 	}
 	s.incarnations = append(s.incarnations, k.actor)
 	k.p.attached[k.proc] = k.actor

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -46,7 +46,7 @@ const (
 // chat is one call of a script.
 type chat struct {
 	number int
-	id     raygo.TaskID
+	id     model.TaskID
 	seed   uint64
 
 	// actor is the index of its actor, or -1 for a task. It may call the actors from level on.
@@ -86,7 +86,7 @@ func (c *chat) sum(index uint32) uint64 { return mix(c.seed, uint64(index)) }
 
 // chatRef is a ref with the value that it must have.
 type chatRef struct {
-	id  raygo.ObjectID
+	id  model.ObjectID
 	sum uint64
 	of  *chat
 
@@ -100,7 +100,7 @@ type chatter struct {
 	// tasksMayRepeat says that the job has lost an owner that was not replaceable: see rule 4 of failures.md.
 	tasksMayRepeat bool
 
-	actors    []raygo.TaskID
+	actors    []model.TaskID
 	unordered []bool
 	// classes has the class for each shape: of tasks and of methods, without and with retries.
 	classes [2][2][shapes]int
@@ -115,24 +115,24 @@ type chatProc struct {
 	ch   *chatter
 	p    *Peer
 	k    *worker // nil for the program
-	proc raygo.ProcID
+	proc model.ProcID
 	seq  uint32
 
 	// actor is its index among the actors, or -1. last has the latest call that it has got from each caller.
 	actor int
-	last  map[raygo.ProcID]uint32
+	last  map[model.ProcID]uint32
 
 	queue   []*script
 	blocked bool
 
-	values  map[raygo.ObjectID][]func(*msg.Notify)
-	streams map[raygo.TaskID]func(*msg.StreamState)
+	values  map[model.ObjectID][]func(*msg.Notify)
+	streams map[model.TaskID]func(*msg.StreamState)
 }
 
-func (ch *chatter) newProc(p *Peer, k *worker, proc raygo.ProcID) *chatProc {
+func (ch *chatter) newProc(p *Peer, k *worker, proc model.ProcID) *chatProc {
 	x := &chatProc{
-		ch: ch, p: p, k: k, proc: proc, actor: -1, last: map[raygo.ProcID]uint32{},
-		values: map[raygo.ObjectID][]func(*msg.Notify){}, streams: map[raygo.TaskID]func(*msg.StreamState){},
+		ch: ch, p: p, k: k, proc: proc, actor: -1, last: map[model.ProcID]uint32{},
+		values: map[model.ObjectID][]func(*msg.Notify){}, streams: map[model.TaskID]func(*msg.StreamState){},
 	}
 	p.attached[proc] = x
 	return x
@@ -148,9 +148,9 @@ func (x *chatProc) later(d time.Duration, f func()) {
 	})
 }
 
-func (x *chatProc) nextID() raygo.TaskID {
+func (x *chatProc) nextID() model.TaskID {
 	x.seq++
-	return raygo.NewTaskID(x.ch.j.ID, x.proc, x.seq)
+	return model.NewTaskID(x.ch.j.ID, x.proc, x.seq)
 }
 
 func (x *chatProc) notify(n *msg.Notify) {
@@ -181,7 +181,7 @@ func (ch *chatter) intercept(p *Peer, effect msg.Effect) bool {
 			f(ch.procs[k])
 		})
 	}
-	toScript := func(id msg.WorkerID, task raygo.TaskID, f func(*script)) {
+	toScript := func(id msg.WorkerID, task model.TaskID, f func(*script)) {
 		to(id, func(x *chatProc) {
 			if i := slices.IndexFunc(x.queue, func(s *script) bool { return s.x.Task == task }); i >= 0 {
 				f(x.queue[i])
@@ -271,7 +271,7 @@ func newChatter(seed uint64, publishing msg.Publishing) *chatter {
 		d.cfg.KeepTrace = 1 << 18
 	}
 	for range d.n(3, 5) {
-		cpus := raygo.Quantity(d.n(1, 3)) * raygo.Unit
+		cpus := model.Quantity(d.n(1, 3)) * model.Unit
 		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: cpus}})
 	}
 	w := New(d.cfg)
@@ -295,10 +295,10 @@ func (ch *chatter) program() *Program {
 	for isMethod := range 2 {
 		for retries := range 2 {
 			for s := range shapes {
-				o := raygo.Options{CPU: raygo.Unit, MaxRetries: 20 * retries, NumReturns: [...]int{1, 2, 1, 0}[s]}
+				o := model.Options{CPU: model.Unit, MaxRetries: 20 * retries, NumReturns: [...]int{1, 2, 1, 0}[s]}
 				o.Generator = s == streamed
 				if isMethod == 1 {
-					o.CPU, o.Method = 0, &raygo.MethodOptions{}
+					o.CPU, o.Method = 0, &model.MethodOptions{}
 				}
 				ch.classes[isMethod][retries][s] = len(g.Classes)
 				g.Classes = append(g.Classes, Class{Options: o})
@@ -312,7 +312,7 @@ func (ch *chatter) program() *Program {
 func (ch *chatter) start(d *plan) {
 	w, x := ch.w, ch.attach()
 	for range d.n(3, 6) {
-		o := raygo.Options{MaxRetries: -d.n(0, 1), Actor: &raygo.ActorOptions{}}
+		o := model.Options{MaxRetries: -d.n(0, 1), Actor: &model.ActorOptions{}}
 		if d.one(3) {
 			o.Actor.Unordered, o.Actor.Concurrency = true, 1000
 		}
@@ -334,9 +334,9 @@ func (ch *chatter) attach() *chatProc {
 	return x
 }
 
-func (ch *chatter) createActor(x *chatProc, at *Peer, o raygo.Options) {
+func (ch *chatter) createActor(x *chatProc, at *Peer, o model.Options) {
 	g, id := ch.j.Program, x.nextID()
-	o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: at.Name, Soft: true}
+	o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: at.Name, Soft: true}
 	g.Classes = append(g.Classes, Class{Options: o})
 	ch.actors, ch.unordered = append(ch.actors, id), append(ch.unordered, o.Actor.Unordered)
 	x.p.step(&msg.Submit{Task: id, Class: x.p.classID(ch.j, len(g.Classes)-1), Proc: x.proc})

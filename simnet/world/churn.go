@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -108,7 +108,7 @@ func (c *Churn) config(replaced int) Config {
 		Net: Net{Jitter: 250 * time.Microsecond}, Neighbours: 16, Rumours: true, Detect: churnDetect,
 	}
 	for i := range c.Peers + replaced {
-		m := Machine{Resources: msg.Resources{CPU: churnCPUs * raygo.Unit, Memory: 1 << 34}}
+		m := Machine{Resources: msg.Resources{CPU: churnCPUs * model.Unit, Memory: 1 << 34}}
 		if i >= c.Peers {
 			m.Late = warmUp + c.Span*time.Duration(i-c.Peers+1)/time.Duration(replaced)
 		}
@@ -131,7 +131,7 @@ func (c *Churn) program() *Program {
 		}
 		switch {
 		case i%churnStoredIn == 0 && t.At+churnKeptFor < c.Span:
-			t.Size = 2 * raygo.InlineLimit
+			t.Size = 2 * model.InlineLimit
 			untaken = append(untaken, i)
 		case len(untaken) > 0 && t.At >= g.Tasks[untaken[0]].At+churnKeptFor:
 			t.Deps, untaken = []int{untaken[0]}, untaken[1:]

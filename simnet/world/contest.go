@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -22,7 +22,7 @@ func Contest(seed uint64) *World {
 		if i > 0 && d.one(4) {
 			n = 0
 		}
-		m := Machine{Resources: msg.Resources{CPU: raygo.Quantity(n) * raygo.Unit, Memory: 1 << 34}, MaxWorkers: 200}
+		m := Machine{Resources: msg.Resources{CPU: model.Quantity(n) * model.Unit, Memory: 1 << 34}, MaxWorkers: 200}
 		if i == 0 {
 			m.Resources.GPUIDs = []string{"g"}
 		}
@@ -67,7 +67,7 @@ func (d *plan) flood(work, longest time.Duration) *Program {
 		work -= t.Run
 		if ownClasses {
 			t.Class = len(g.Classes)
-			g.Classes = append(g.Classes, Ordinary(func(o *raygo.Options) { o.Memory = int64(1<<20 + t.Class) }))
+			g.Classes = append(g.Classes, Ordinary(func(o *model.Options) { o.Memory = int64(1<<20 + t.Class) }))
 		}
 		children = append(children, len(g.Tasks))
 		g.Tasks = append(g.Tasks, t)
@@ -85,11 +85,11 @@ func (g *Program) nests() bool {
 
 // demanding is a class that takes all CPUs of some peer, or the one GPU and two CPUs.
 func (d *plan) demanding() Class {
-	return Ordinary(func(o *raygo.Options) {
+	return Ordinary(func(o *model.Options) {
 		o.Priority = d.n(0, 1)
-		o.CPU = max(2*raygo.Unit, d.cfg.Peers[d.n(0, len(d.cfg.Peers)-1)].Resources.CPU)
+		o.CPU = max(2*model.Unit, d.cfg.Peers[d.n(0, len(d.cfg.Peers)-1)].Resources.CPU)
 		if d.one(4) {
-			o.CPU, o.GPU = 2*raygo.Unit, raygo.Unit
+			o.CPU, o.GPU = 2*model.Unit, model.Unit
 		}
 	})
 }

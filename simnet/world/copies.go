@@ -4,13 +4,13 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // replicated is an object of which a process has asked for n copies.
 type replicated struct {
-	id raygo.ObjectID
+	id model.ObjectID
 	n  int
 
 	// short is the moment since which there have been too few copies, or 0 if none are owed.
@@ -61,7 +61,7 @@ func (l *laws) spread() {
 
 // copiesOf counts the peers within the owner's reach that keep an object, and those that could.
 // sending reports whether a holder's uplink is still busy, or the owner still dials a peer without a copy.
-func (l *laws) copiesOf(j *Job, id raygo.ObjectID) (have, could int, sending bool) {
+func (l *laws) copiesOf(j *Job, id model.ObjectID) (have, could int, sending bool) {
 	for _, p := range l.w.peers {
 		if !p.answers() || p != j.owner && !l.w.linked(p, j.owner) {
 			continue

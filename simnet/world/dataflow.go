@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -43,7 +43,7 @@ type Flowed struct {
 // Hosts makes machines with so many CPUs each.
 func Hosts(cpus ...int) (peers []Machine) {
 	for _, n := range cpus {
-		peers = append(peers, Machine{Resources: msg.Resources{CPU: raygo.Unit * raygo.Quantity(n), Memory: 1 << 34}})
+		peers = append(peers, Machine{Resources: msg.Resources{CPU: model.Unit * model.Quantity(n), Memory: 1 << 34}})
 	}
 	return peers
 }
@@ -96,7 +96,7 @@ const switchedPiece = 128 << 10
 // sendSwitched moves an object from h to p, and then calls done. The transfers of a peer share its
 // bandwidth, in each direction. Those of one object count once at the sender, since their receivers
 // pass it on to each other.
-func (h *Peer) sendSwitched(p *Peer, id raygo.ObjectID, size uint64, done func()) {
+func (h *Peer) sendSwitched(p *Peer, id model.ObjectID, size uint64, done func()) {
 	h.w.switched += size
 	h.sending[id]++
 	p.receiving++

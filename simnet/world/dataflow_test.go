@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 )
 
@@ -32,8 +32,8 @@ func (f *Flowed) ranAt(peer int, tasks []int) (n int) {
 	return n
 }
 
-func pinnedTo(peer string) func(*raygo.Options) {
-	return func(o *raygo.Options) { o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: peer} }
+func pinnedTo(peer string) func(*model.Options) {
+	return func(o *model.Options) { o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: peer} }
 }
 
 func TestMain(m *testing.M) {
@@ -112,7 +112,7 @@ func TestWhatTheDriverWaitsForRunsFirst(t *testing.T) {
 
 func TestLoadsWaitForScarceReaders(t *testing.T) {
 	b := newBuilder(4, 100*slowLink)
-	b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+	b.define("infer", func(o *model.Options) { o.GPU = model.Unit })
 	b.wait()
 	b.apply("infer", 200*ms, 0, b.loads("load", 30, 4*mib))
 	peers := Hosts(4)
@@ -125,7 +125,7 @@ func TestLoadsWaitForScarceReaders(t *testing.T) {
 func TestPausedLoadsHoldUpNoOtherWork(t *testing.T) {
 	for _, other := range []string{"simulate", "load"} { // The second is one function for unlike work.
 		b := newBuilder(4, 100*slowLink)
-		b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+		b.define("infer", func(o *model.Options) { o.GPU = model.Unit })
 		b.wait()
 		b.apply("infer", 500*ms, 0, b.loads("load", 15, mib))
 		reports := each(40, func(int) int { return b.call("report", ms, 0, b.call(other, 500*ms, mib)) })
@@ -141,7 +141,7 @@ func TestPausedLoadsHoldUpNoOtherWork(t *testing.T) {
 func TestAWrongPauseCostsOnlySeconds(t *testing.T) {
 	for _, cpus := range [][]int{{8}, {0, 8}} {
 		b := newBuilder(8, 100*slowLink)
-		b.define("infer", func(o *raygo.Options) { o.GPU = raygo.Unit })
+		b.define("infer", func(o *model.Options) { o.GPU = model.Unit })
 		b.wait()
 		loads := b.loads("load", 5, mib)
 		b.Tasks[loads[len(loads)-1]].Run = 400 * time.Second

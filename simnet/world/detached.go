@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -52,7 +52,7 @@ func (j *Job) killOwners(rng *rand.Rand) {
 
 // departing is a program of ordinary calls that go on after its driver.
 func departing(rng *rand.Rand) *Program {
-	g := &Program{Classes: []Class{Ordinary(func(o *raygo.Options) { o.MaxRetries = -1 })}}
+	g := &Program{Classes: []Class{Ordinary(func(o *model.Options) { o.MaxRetries = -1 })}}
 	for i := range 10 + rng.IntN(30) {
 		t := Task{At: time.Duration(i) * time.Millisecond, Run: time.Duration(rng.Int64N(int64(2 * time.Second)))}
 		if rng.IntN(4) == 0 {
@@ -74,7 +74,7 @@ func (j *Job) leaves(at time.Duration) {
 			return
 		}
 		if j.afterConfirm != nil {
-			none := raygo.NewTaskID(j.ID, j.proc, math.MaxUint32)
+			none := model.NewTaskID(j.ID, j.proc, math.MaxUint32)
 			j.owner.step(&msg.Cancel{Request: confirmRequest, Proc: j.proc, Task: none})
 			return
 		}
@@ -149,20 +149,20 @@ func (l *laws) outlive() {
 type reader struct {
 	j    *Job
 	p    *Peer
-	proc raygo.ProcID
+	proc model.ProcID
 
 	// left maps each result that has not been read yet to the index of its call.
-	left map[raygo.ObjectID]int
+	left map[model.ObjectID]int
 }
 
 // read attaches a reader at the job's owner, and asks for the result of every call that the driver
 // submitted.
 func (j *Job) read() {
 	p := j.owner
-	r := &reader{j: j, p: p, proc: p.proc(), left: map[raygo.ObjectID]int{}}
+	r := &reader{j: j, p: p, proc: p.proc(), left: map[model.ObjectID]int{}}
 	j.reader = r
 	p.attached[r.proc] = r
-	var ids []raygo.ObjectID
+	var ids []model.ObjectID
 	for i := range j.nodes {
 		if id := j.Object(i); j.nodes[i].sent {
 			ids = append(ids, id)

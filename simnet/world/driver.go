@@ -3,14 +3,14 @@ package world
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // value resolves a Notify as process proc would, and calls f with the content or the failure. It
 // fetches stored bytes if necessary. If that fails, it does not call f but tells the core, which
 // notifies again.
-func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed bool)) {
+func (p *Peer) value(n *msg.Notify, proc model.ProcID, f func(c content, failed bool)) {
 	switch n.Value.Kind {
 	case msg.Inline:
 		f(p.w.parse(&n.Value), false)
@@ -33,14 +33,14 @@ func (p *Peer) value(n *msg.Notify, proc raygo.ProcID, f func(c content, failed 
 			return
 		}
 		if p.attached[proc] != nil {
-			p.w.laws.notFound(p, []raygo.ObjectID{id})
+			p.w.laws.notFound(p, []model.ObjectID{id})
 			p.step(&msg.FetchLost{Proc: proc, Object: n.Object, Mode: n.Mode, Denied: lacks})
 		}
 	})
 }
 
 // index returns the index of the driver's call that makes an object, or -1 if there is none.
-func (j *Job) index(id raygo.ObjectID) int {
+func (j *Job) index(id model.ObjectID) int {
 	i := int(id.Task().Seq()) - 1
 	if id.Task().Proc() != j.proc || i >= len(j.nodes) {
 		return -1
@@ -73,7 +73,7 @@ func (j *Job) notify(n *msg.Notify) {
 		j.fails(i, v)
 	case v.Kind == msg.Composite && k.parts == 0:
 		k.parts = int(v.Parts)
-		var ids []raygo.ObjectID
+		var ids []model.ObjectID
 		for p := range v.Parts {
 			ids = append(ids, j.id(i).Object(p+1))
 		}
@@ -106,7 +106,7 @@ func (j *Job) notify(n *msg.Notify) {
 func (j *Job) fails(i int, v *msg.Value) {
 	code := v.Code
 	j.nodes[i].failed = code
-	lost := code == raygo.CodeObjectLost && (j.w.hides || j.w.faulty && j.tookReleased(i))
+	lost := code == model.CodeObjectLost && (j.w.hides || j.w.faulty && j.tookReleased(i))
 	if !j.shaky[i] && !lost {
 		text := ""
 		if v.Failure != nil {
@@ -161,12 +161,12 @@ func (j *Job) inner(n *msg.Notify) {
 			return
 		}
 		harmed := j.w.faulty && (!j.w.cfg.Medium || j.w.faults > 1)
-		mayBeLost := (harmed || j.w.hides) && (n.Value.Code == raygo.CodeObjectLost ||
-			n.Value.Code == raygo.CodeObjectFreed || n.Value.Code == raygo.CodeOwnerDied)
+		mayBeLost := (harmed || j.w.hides) && (n.Value.Code == model.CodeObjectLost ||
+			n.Value.Code == model.CodeObjectFreed || n.Value.Code == model.CodeOwnerDied)
 		if failed && !mayBeLost {
 			j.w.Fail("inner object %s failed with %s", show(n.Object), n.Value.Code)
 		}
-		j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
+		j.owner.step(&msg.Release{Proc: j.proc, Objects: []model.ObjectID{n.Object}})
 		j.open--
 		if j.open == 0 {
 			j.end()
@@ -178,8 +178,8 @@ func (j *Job) inner(n *msg.Notify) {
 func (j *Job) item(i int, n *msg.Notify) {
 	k := &j.nodes[i]
 	index := n.Object.Index()
-	hidden := j.w.hides && n.Value.Code == raygo.CodeObjectLost
-	if index >= raygo.MaxYields || n.Value.Kind == msg.Failed && !j.shaky[i] && !hidden {
+	hidden := j.w.hides && n.Value.Code == model.CodeObjectLost
+	if index >= model.MaxYields || n.Value.Kind == msg.Failed && !j.shaky[i] && !hidden {
 		return
 	}
 	if k.items == nil {
@@ -187,7 +187,7 @@ func (j *Job) item(i int, n *msg.Notify) {
 	}
 	if k.items[index] || n.Value.Kind == msg.Stored && !n.Wanted {
 		if !k.items[index] {
-			j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{n.Object}})
+			j.owner.step(&msg.Want{Proc: j.proc, Objects: []model.ObjectID{n.Object}})
 		}
 		return
 	}

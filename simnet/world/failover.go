@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -24,7 +24,7 @@ func Failover(seed uint64, o Options) *World {
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 20*time.Millisecond), Jitter: d.time(1, 10*time.Millisecond)}
 	d.cfg.StarveAfter = time.Minute // an owner without a majority rightly waits
 	for range d.n(2, 6) {
-		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 2 * raygo.Unit}})
+		d.cfg.Peers = append(d.cfg.Peers, Machine{Resources: msg.Resources{CPU: 2 * model.Unit}})
 	}
 	w := New(d.cfg)
 	g := departing(d.rng)
@@ -80,7 +80,7 @@ func (d *plan) unseat(j *Job, at time.Duration) time.Duration {
 
 // Op is what a client asked about an object, and what it saw.
 type Op struct {
-	Object raygo.ObjectID
+	Object model.ObjectID
 
 	// Makes is true if this client made the call and had the job keep its result. Otherwise it only
 	// reads.
@@ -101,13 +101,13 @@ type Op struct {
 type client struct {
 	j    *Job
 	p    *Peer
-	proc raygo.ProcID
+	proc model.ProcID
 
 	// seq is the sequence number of the client's latest call.
 	seq uint32
 
 	// open has the questions that wait for an answer, at most one for each object.
-	open map[raygo.ObjectID]*Op
+	open map[model.ObjectID]*Op
 }
 
 // useAt has the client at a peer make a call or read a recent result. If the peer has no client,
@@ -118,7 +118,7 @@ func (j *Job) useAt(p *Peer) {
 	switch {
 	case !p.answers():
 	case c == nil && p.hasJob(j.ID):
-		p.client = &client{j: j, p: p, proc: p.proc(), open: map[raygo.ObjectID]*Op{}}
+		p.client = &client{j: j, p: p, proc: p.proc(), open: map[model.ObjectID]*Op{}}
 		p.attached[p.client.proc] = p.client
 		p.step(&msg.JobAttached{Job: j.ID, Driver: p.client.proc})
 	case c == nil:
@@ -127,16 +127,16 @@ func (j *Job) useAt(p *Peer) {
 		}
 	case len(w.History) == 0 || w.chance(0.5):
 		c.seq++
-		task := raygo.NewTaskID(j.ID, c.proc, c.seq)
+		task := model.NewTaskID(j.ID, c.proc, c.seq)
 		p.step(&msg.Submit{Task: task, Class: p.classID(j, 0), Proc: c.proc, Args: args(len(j.Program.Tasks) - 1)})
-		p.step(&msg.Borrow{Proc: c.proc, Objects: []raygo.ObjectID{task.Object(0)}, ForJob: true})
+		p.step(&msg.Borrow{Proc: c.proc, Objects: []model.ObjectID{task.Object(0)}, ForJob: true})
 		c.get(task.Object(0), true)
 	default:
 		c.get(w.History[max(0, len(w.History)-1-w.rng.IntN(10))].Object, false)
 	}
 }
 
-func (p *Peer) hasJob(id raygo.JobID) bool {
+func (p *Peer) hasJob(id model.JobID) bool {
 	return slices.ContainsFunc(p.core.Jobs(), func(v sched.JobView) bool { return v.ID == id })
 }
 
@@ -164,11 +164,11 @@ func (j *Job) readHistory() {
 
 // get asks for an object and adds the question to the world's History, unless the client already
 // waits for it.
-func (c *client) get(id raygo.ObjectID, makes bool) {
+func (c *client) get(id model.ObjectID, makes bool) {
 	if w := c.j.w; c.open[id] == nil {
 		c.open[id] = &Op{Object: id, Makes: makes, From: w.now}
 		w.History = append(w.History, c.open[id])
-		c.p.step(&msg.Want{Proc: c.proc, Objects: []raygo.ObjectID{id}})
+		c.p.step(&msg.Want{Proc: c.proc, Objects: []model.ObjectID{id}})
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *client) notify(n *msg.Notify) {
 		op.Value = w.parse(&n.Value).sum
 	}
 	if op.Makes {
-		c.p.step(&msg.Release{Proc: c.proc, Objects: []raygo.ObjectID{n.Object}})
+		c.p.step(&msg.Release{Proc: c.proc, Objects: []model.ObjectID{n.Object}})
 	}
 }
 
@@ -226,19 +226,19 @@ func (p *Peer) judge(other *Peer) {
 // save does what the owner of a job asks of the peer's disk.
 func (p *Peer) save(e *msg.Save) {
 	if e.Clear {
-		maps.DeleteFunc(p.saved, func(id raygo.ObjectID, _ *stored) bool { return id.Job() == e.Job })
+		maps.DeleteFunc(p.saved, func(id model.ObjectID, _ *stored) bool { return id.Job() == e.Job })
 	}
 	if e.List {
 		all := slices.SortedFunc(maps.Keys(p.saved), job.ByObjectID)
-		all = slices.DeleteFunc(all, func(id raygo.ObjectID) bool { return id.Job() != e.Job })
+		all = slices.DeleteFunc(all, func(id model.ObjectID) bool { return id.Job() != e.Job })
 		p.step(&msg.Saved{Job: e.Job, Objects: all, All: true})
 	}
 	for _, id := range e.Delete {
 		delete(p.saved, id)
-		p.step(&msg.Saved{Job: e.Job, Gone: []raygo.ObjectID{id}})
+		p.step(&msg.Saved{Job: e.Job, Gone: []model.ObjectID{id}})
 	}
 	for i := range e.Objects {
-		ids := []raygo.ObjectID{e.Objects[i].Object}
+		ids := []model.ObjectID{e.Objects[i].Object}
 		p.pinHere(ids[0], &e.Objects[i], nil, func(ok bool, _ []string) {
 			o := p.store[ids[0]]
 			if !ok || o == nil {
@@ -253,4 +253,4 @@ func (p *Peer) save(e *msg.Save) {
 }
 
 // serves returns the bytes of an object that the peer has in its store or on its disk.
-func (p *Peer) serves(id raygo.ObjectID) *stored { return cmp.Or(p.has(id), p.saved[id]) }
+func (p *Peer) serves(id model.ObjectID) *stored { return cmp.Or(p.has(id), p.saved[id]) }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -18,7 +18,7 @@ var contests = flag.Uint64("contests", 0, "seeds for each of the laws about owne
 
 func withCPUs(n int) Machine {
 	return Machine{
-		Resources:  msg.Resources{CPU: raygo.Quantity(n) * raygo.Unit, Memory: 1 << 34},
+		Resources:  msg.Resources{CPU: model.Quantity(n) * model.Unit, Memory: 1 << 34},
 		MaxWorkers: 200, Start: 10 * time.Millisecond,
 	}
 }
@@ -106,7 +106,7 @@ func busyCluster(gossip bool, free int, busy Class) *World {
 
 func TestGossipSaysWhomToAsk(t *testing.T) {
 	const tasks = 10
-	gpu := Ordinary(func(o *raygo.Options) { o.CPU, o.GPU = 0, raygo.Unit })
+	gpu := Ordinary(func(o *model.Options) { o.CPU, o.GPU = 0, model.Unit })
 	meanWait := func(gossip bool) (wait time.Duration) {
 		w := busyCluster(gossip, 3, gpu)
 		w.cfg.StarveAfter = time.Hour // asking at random does take longer than law 4 allows

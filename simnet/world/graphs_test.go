@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -32,7 +32,7 @@ func newBuilder(slots int, link float64) *builder {
 	return b
 }
 
-func (b *builder) define(function string, set ...func(*raygo.Options)) {
+func (b *builder) define(function string, set ...func(*model.Options)) {
 	class := Ordinary(set...)
 	class.Options.Name = fmt.Sprintf("%s-%d", function, len(b.Tasks))
 	b.classes[function] = len(b.Classes)

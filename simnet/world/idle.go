@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -121,14 +121,14 @@ func (j *Job) runsElsewhere(class int, p *Peer) bool {
 }
 
 // countOutcome keeps Peer.failures, Peer.endedAt and Job.lastAttempts up to date.
-func (r *run) countOutcome(status raygo.Status) {
+func (r *run) countOutcome(status model.Status) {
 	j := r.k.job
 	key := classKey{j.ID, r.task.Class}
 	r.k.p.endedAt[key] = j.w.now
 	switch status {
-	case raygo.StatusOK:
+	case model.StatusOK:
 		delete(r.k.p.failures, key)
-	case raygo.StatusRetry:
+	case model.StatusRetry:
 		r.k.p.failures[key]++
 		retries := j.Program.Classes[r.task.Class].Options.MaxRetries
 		if retries >= 0 && int(r.x.Attempt)+1 >= retries {

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Job is one run of a simulated driver.
 type Job struct {
-	ID      raygo.JobID
+	ID      model.JobID
 	Program *Program
 
 	// Void is set if the driver's peer went down before the job was over. Its outcome is not
@@ -26,7 +26,7 @@ type Job struct {
 	owner *Peer
 
 	// proc is the driver's process, and begun the moment when it attached. Both are 0 until then.
-	proc  raygo.ProcID
+	proc  model.ProcID
 	begun time.Duration
 
 	// lastAt is the moment of the job's last planned activity, usually its last submission. The
@@ -105,7 +105,7 @@ type node struct {
 	sent, done bool
 
 	// failed is the code that the call failed with, or 0.
-	failed raygo.Code
+	failed model.Code
 
 	// parts counts the results still to come of a call that returns several. For a generator it is
 	// 0 until the stream ends, and then the number of items plus one.
@@ -131,7 +131,7 @@ func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
 		users: make([]int, len(g.Tasks)), asked: map[uint32]int{}, meetings: map[*Meeting]*attendance{},
 		lastAttempts: map[int]time.Duration{},
 	}
-	j.ID = raygo.JobID{
+	j.ID = model.JobID{
 		'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8),
 		byte(w.cfg.Seed), 1,
 	}
@@ -196,7 +196,7 @@ func (j *Job) begin() {
 }
 
 // tellUser tells the core whose job it has got, if the program says.
-func (p *Peer) tellUser(id raygo.JobID) {
+func (p *Peer) tellUser(id model.JobID) {
 	if j := p.w.byJob[id]; j != nil && j.Program.User != "" {
 		p.at(0, func() { p.step(&msg.JobBelongs{Job: id, User: j.Program.User}) })
 	}
@@ -217,7 +217,7 @@ func (j *Job) beginStage() {
 }
 
 // id names the driver's call number i.
-func (j *Job) id(i int) raygo.TaskID { return raygo.NewTaskID(j.ID, j.proc, uint32(i+1)) }
+func (j *Job) id(i int) model.TaskID { return model.NewTaskID(j.ID, j.proc, uint32(i+1)) }
 
 // function returns a name for a class that is unique across jobs.
 func (j *Job) function(class int) string { return fmt.Sprintf("j%d.c%d", j.n, class) }
@@ -250,7 +250,7 @@ func (j *Job) submit(i int) {
 		j.settle(i)
 	}
 	if t.Get {
-		j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
+		j.owner.step(&msg.Want{Proc: j.proc, Objects: []model.ObjectID{j.id(i).Object(0)}})
 	}
 }
 
@@ -259,7 +259,7 @@ func (j *Job) put(i int) {
 	t := &j.Program.Tasks[i]
 	id, c := j.id(i).Object(0), content{sum: j.sums[i]}
 	v := inline(c)
-	if t.Size > raygo.InlineLimit {
+	if t.Size > model.InlineLimit {
 		v = j.owner.keep(id, j.w.storedSize(t.Size), c)
 	}
 	j.owner.step(&msg.Put{Object: id, Proc: j.proc, Value: v})
@@ -268,14 +268,14 @@ func (j *Job) put(i int) {
 	case t.Hold > 0:
 		j.owner.at(t.Hold, func() { j.settle(i) })
 	case t.Get:
-		j.owner.step(&msg.Want{Proc: j.proc, Objects: []raygo.ObjectID{id}})
+		j.owner.step(&msg.Want{Proc: j.proc, Objects: []model.ObjectID{id}})
 	default:
 		j.settle(i)
 	}
 }
 
 // replicate asks for copies of what a process has just put.
-func (p *Peer) replicate(proc raygo.ProcID, id raygo.ObjectID, n int) {
+func (p *Peer) replicate(proc model.ProcID, id model.ObjectID, n int) {
 	if o := p.has(id); n > 0 && o != nil {
 		p.w.laws.copies = append(p.w.laws.copies, &replicated{id: id, n: n})
 		p.step(&msg.Replicate{Proc: proc, Object: id, Copies: n})
@@ -301,7 +301,7 @@ func (j *Job) letGo(i int) {
 		return
 	}
 	n.held = false
-	j.owner.step(&msg.Release{Proc: j.proc, Objects: []raygo.ObjectID{j.id(i).Object(0)}})
+	j.owner.step(&msg.Release{Proc: j.proc, Objects: []model.ObjectID{j.id(i).Object(0)}})
 }
 
 // settle marks a call as finished.
@@ -379,10 +379,10 @@ func (j *Job) left() string {
 func (j *Job) Ended() bool { return j.over }
 
 // Failed is the code that a call failed with, if it did.
-func (j *Job) Failed(i int) raygo.Code { return j.nodes[i].failed }
+func (j *Job) Failed(i int) model.Code { return j.nodes[i].failed }
 
 // Object is the result of a call.
-func (j *Job) Object(i int) raygo.ObjectID { return j.id(i).Object(0) }
+func (j *Job) Object(i int) model.ObjectID { return j.id(i).Object(0) }
 
 // Places are the executions of a call, in order.
 func (j *Job) Places(i int) []Place { return j.w.laws.places[j.id(i)] }

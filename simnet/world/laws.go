@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,18 +21,18 @@ type laws struct {
 	w *World
 
 	// told has the latest outcome that any process was told of each object (law 1).
-	told map[raygo.ObjectID]told
+	told map[model.ObjectID]told
 
 	// final counts how often the owner has settled each task (law 2).
-	final map[raygo.TaskID]int
+	final map[model.TaskID]int
 
 	// begun counts the executions of each task that have begun, and running has those that are not
 	// over.
-	begun   map[raygo.TaskID]int
-	running map[raygo.TaskID][]*run
+	begun   map[model.TaskID]int
+	running map[model.TaskID][]*run
 
 	// dead marks the tasks of which a cancel has said that they run nowhere (law 8).
-	dead map[raygo.TaskID]bool
+	dead map[model.TaskID]bool
 
 	// gifts marks the tasks that were assigned to a lying peer. It forges no messages about those.
 	gifts map[gift]bool
@@ -46,22 +46,22 @@ type laws struct {
 	wasWithheld bool
 
 	// known marks the tasks that were settled from a memoized result, and so must never begin.
-	known map[raygo.TaskID]bool
+	known map[model.TaskID]bool
 
 	// copies are the objects of which copies were requested.
 	copies []*replicated
 
 	// inMemos has a key for each object that a memoized call has put, and lists who has released
 	// it.
-	inMemos map[raygo.ObjectID][]parting
+	inMemos map[model.ObjectID][]parting
 
 	// crashes counts each task's crashes. The number of its attempt leaves out those at a peer that drains.
-	crashes map[raygo.TaskID]int
+	crashes map[model.TaskID]int
 	// progress counts the executions that have begun, by function name and by peer name.
 	progress map[string]int
 
 	// places lists where and when the executions of each task began.
-	places map[raygo.TaskID][]Place
+	places map[model.TaskID][]Place
 
 	// off turns most of the recording and checking off, in worlds that only measure.
 	off bool
@@ -76,7 +76,7 @@ type laws struct {
 // told is an object's outcome as a process was told it. sum is set only for an inline value.
 type told struct {
 	failed bool
-	code   raygo.Code
+	code   model.Code
 	sum    uint64
 	inline bool
 }
@@ -90,21 +90,21 @@ type Place struct {
 // gift is the assignment of a task to a lying peer.
 type gift struct {
 	peer *Peer
-	task raygo.TaskID
+	task model.TaskID
 }
 
 func (l *laws) init(w *World) {
 	*l = laws{
-		w: w, told: map[raygo.ObjectID]told{}, final: map[raygo.TaskID]int{}, begun: map[raygo.TaskID]int{},
-		crashes: map[raygo.TaskID]int{},
-		running: map[raygo.TaskID][]*run{}, dead: map[raygo.TaskID]bool{}, gifts: map[gift]bool{},
-		fits: map[chance]*waiting{}, progress: map[string]int{}, known: map[raygo.TaskID]bool{},
-		places: map[raygo.TaskID][]Place{}, inMemos: map[raygo.ObjectID][]parting{},
+		w: w, told: map[model.ObjectID]told{}, final: map[model.TaskID]int{}, begun: map[model.TaskID]int{},
+		crashes: map[model.TaskID]int{},
+		running: map[model.TaskID][]*run{}, dead: map[model.TaskID]bool{}, gifts: map[gift]bool{},
+		fits: map[chance]*waiting{}, progress: map[string]int{}, known: map[model.TaskID]bool{},
+		places: map[model.TaskID][]Place{}, inMemos: map[model.ObjectID][]parting{},
 	}
 }
 
-func (l *laws) given(p *Peer, t raygo.TaskID)         { l.gifts[gift{p, t}] = true }
-func (l *laws) wasGiven(p *Peer, t raygo.TaskID) bool { return l.gifts[gift{p, t}] }
+func (l *laws) given(p *Peer, t model.TaskID)         { l.gifts[gift{p, t}] = true }
+func (l *laws) wasGiven(p *Peer, t model.TaskID) bool { return l.gifts[gift{p, t}] }
 
 // see checks an effect against the laws.
 func (l *laws) see(p *Peer, e msg.Effect) {
@@ -132,22 +132,22 @@ func (l *laws) ended(p *Peer, e *msg.Ended) {
 
 // remade reports whether a task may have been run again after its end, because
 // bytes that it had made were lost.
-func (l *laws) remade(raygo.TaskID) bool { return l.w.faulty || l.w.hides }
+func (l *laws) remade(model.TaskID) bool { return l.w.faulty || l.w.hides }
 
 // resolved checks law 1: every getter on every peer is told the same.
 func (l *laws) resolved(p *Peer, e *msg.Notify) {
 	v := &e.Value
-	if v.Kind == msg.Failed && v.Code == raygo.CodeObjectFreed {
+	if v.Kind == msg.Failed && v.Code == model.CodeObjectFreed {
 		return
 	}
 	// A new owner fails the calls of a program that has ended with the last one. Its node has nobody to tell of that.
-	if v.Kind == msg.Failed && raygo.PeerTag(e.Proc) != p.tag() {
+	if v.Kind == msg.Failed && model.PeerTag(e.Proc) != p.tag() {
 		return
 	}
 	now := told{failed: v.Kind == msg.Failed, code: v.Code, inline: v.Kind == msg.Inline}
 	switch {
 	case !now.inline:
-	case e.Object.Index() < raygo.MaxYields:
+	case e.Object.Index() < model.MaxYields:
 		now.sum = l.w.parse(v).sum
 	default: // The core has made it, as the list of a stream's items.
 		now.sum = uint64(crc32.ChecksumIEEE(v.Bytes))
@@ -205,8 +205,8 @@ func (l *laws) counts(r *run) bool {
 }
 
 // cancelled checks law 8 when a cancel is answered.
-func (l *laws) cancelled(j *Job, i int, o raygo.CancelOutcome) {
-	if o != raygo.CancelNeverStarted && o != raygo.CancelStopped || l.off {
+func (l *laws) cancelled(j *Job, i int, o model.CancelOutcome) {
+	if o != model.CancelNeverStarted && o != model.CancelStopped || l.off {
 		return
 	}
 	t := j.id(i)
@@ -219,7 +219,7 @@ func (l *laws) cancelled(j *Job, i int, o raygo.CancelOutcome) {
 }
 
 // notFound checks half of law 6: without faults, a needed object exists somewhere.
-func (l *laws) notFound(p *Peer, ids []raygo.ObjectID) {
+func (l *laws) notFound(p *Peer, ids []model.ObjectID) {
 	if l.off || l.w.faulty || l.w.hides {
 		return
 	}
@@ -274,7 +274,7 @@ func (l *laws) leftovers() {
 }
 
 // unneeded reports whether nobody needs an object and the peer could have been told so.
-func (l *laws) unneeded(p *Peer, j *Job, id raygo.ObjectID) bool {
+func (l *laws) unneeded(p *Peer, j *Job, id model.ObjectID) bool {
 	if !p.answers() || l.w.now-l.w.lastFault < 2*l.w.cfg.Detect {
 		return false
 	}

@@ -1,7 +1,7 @@
 package world
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -41,7 +41,7 @@ func (l *Lie) receive(p, from *Peer, message msg.Message) bool {
 		d := &msg.Done{}
 		for i := range m.Tasks {
 			d.Results = append(d.Results,
-				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusNotStarted})
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: model.StatusNotStarted})
 		}
 		p.say(from, d)
 	case p.w.chance(l.Lose):
@@ -69,7 +69,7 @@ func (l *Lie) slander(p *Peer) {
 	j := w.jobs[w.rng.IntN(len(w.jobs))]
 	task := j.id(w.rng.IntN(len(j.nodes)))
 	if w.rng.IntN(3) == 0 {
-		task = raygo.NewTaskID(j.ID, raygo.ProcID(w.rng.Uint64()), uint32(w.rng.IntN(5)))
+		task = model.NewTaskID(j.ID, model.ProcID(w.rng.Uint64()), uint32(w.rng.IntN(5)))
 	}
 	if j.owner == p || p.w.laws.wasGiven(p, task) {
 		return
@@ -89,10 +89,10 @@ func (l *Lie) slander(p *Peer) {
 }
 
 // garbage draws a message of a random type, with false or absurd claims about a job and its task.
-func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
+func (l *Lie) garbage(w *World, j *Job, task model.TaskID) msg.Message {
 	n := func(k int) uint32 { return uint32(w.rng.IntN(k)) }
 	object := task.Object(n(2))
-	objects := []raygo.ObjectID{object}
+	objects := []model.ObjectID{object}
 	wrong := msg.Value{Kind: msg.Inline, Bytes: []byte("a lie of some length")}
 	class := msg.ClassID(n(6))
 	if n(2) == 0 {
@@ -105,7 +105,7 @@ func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	case 1:
 		return &msg.Done{
 			Results: []msg.TaskResult{
-				{Task: task, Award: n(4), Status: raygo.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}},
+				{Task: task, Award: n(4), Status: model.Status(n(9)), Missing: objects, Denied: []string{"p0", "p1"}},
 			},
 		}
 	case 2:
@@ -143,7 +143,7 @@ func (l *Lie) garbage(w *World, j *Job, task raygo.TaskID) msg.Message {
 	case 18:
 		return &msg.ProcLeft{Proc: j.proc}
 	case 19:
-		return &msg.ClassOf{Class: class, Job: j.ID, Function: "f", Options: raygo.DefaultOptions(), Def: []byte{0}}
+		return &msg.ClassOf{Class: class, Job: j.ID, Function: "f", Options: model.DefaultOptions(), Def: []byte{0}}
 	case 20:
 		return &msg.Call{Round: uint64(n(9)), Class: class, Want: many}
 	case 21:

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -148,7 +148,7 @@ func (l *Load) Measure() (*Measured, error) {
 	}
 	for range l.Peers {
 		cfg.Peers = append(cfg.Peers, Machine{
-			Resources: msg.Resources{CPU: raygo.Unit * raygo.Quantity(l.CPUs), Memory: 1 << 34}, Start: l.Start,
+			Resources: msg.Resources{CPU: model.Unit * model.Quantity(l.CPUs), Memory: 1 << 34}, Start: l.Start,
 			MaxWorkers: 64 + 16*l.CPUs,
 		})
 	}

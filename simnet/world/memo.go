@@ -4,15 +4,15 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // memo is a memoized result.
 type memo struct {
 	value  msg.Value
-	task   raygo.TaskID     // that made it
-	nested []raygo.ObjectID // objects that it refers to, which must stay available
+	task   model.TaskID     // that made it
+	nested []model.ObjectID // objects that it refers to, which must stay available
 }
 
 // memoKey identifies a call by its job, function and argument contents. It is "" if some argument
@@ -92,7 +92,7 @@ func (p *Peer) good(m *memo) bool {
 // parting records the release of a value that a memoized call put.
 type parting struct {
 	peer *Peer
-	proc raygo.ProcID
+	proc model.ProcID
 	at   time.Duration
 }
 

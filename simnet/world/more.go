@@ -3,7 +3,7 @@ package world
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // aside runs f with d.more as the source of randomness, so that d.rng's sequence does not change.
@@ -54,7 +54,7 @@ func (g *Program) span() time.Duration {
 func (d *plan) puts(g *Program) {
 	span := g.span()
 	for i := range g.Tasks {
-		if g.Tasks[i].Puts > raygo.InlineLimit && d.one(2) {
+		if g.Tasks[i].Puts > model.InlineLimit && d.one(2) {
 			g.Tasks[i].Copies = d.n(2, 4)
 		}
 	}
@@ -80,7 +80,7 @@ func (d *plan) puts(g *Program) {
 // once.
 func (d *plan) memoized(g *Program) {
 	span := g.span()
-	g.Classes = append(g.Classes, Ordinary(func(o *raygo.Options) { o.MaxRetries, o.Memoize = -1, true }))
+	g.Classes = append(g.Classes, Ordinary(func(o *model.Options) { o.MaxRetries, o.Memoize = -1, true }))
 	class := len(g.Classes) - 1
 	for range d.n(1, 6) {
 		t := Task{Class: class, At: d.time(0, span+time.Second), Run: d.time(0, 200*time.Millisecond), Get: d.one(2)}

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -95,7 +95,7 @@ func newPatternRun(seed uint64, p pattern, publishing msg.Publishing) *patternRu
 	cfg := Config{Seed: seed, CheckEvery: 200, Share: true, Publishing: publishing, TellStoreUse: true}
 	cfg.Peers = []Machine{{}}
 	for range p.peers - 1 {
-		cpus := msg.Resources{CPU: raygo.Quantity(p.cpus) * raygo.Unit}
+		cpus := msg.Resources{CPU: model.Quantity(p.cpus) * model.Unit}
 		cfg.Peers = append(cfg.Peers, Machine{Resources: cpus, Store: 300 << 20, MaxWorkers: 80})
 	}
 	w := New(cfg)
@@ -104,9 +104,9 @@ func newPatternRun(seed uint64, p pattern, publishing msg.Publishing) *patternRu
 	w.intercept, w.laws.unswept = r.intercept, true
 	g := &Program{}
 	define := func(isMethod bool) int {
-		o := raygo.Options{CPU: raygo.Unit, MaxRetries: p.retries, NumReturns: 1}
+		o := model.Options{CPU: model.Unit, MaxRetries: p.retries, NumReturns: 1}
 		if isMethod {
-			o.CPU, o.Method = 0, &raygo.MethodOptions{}
+			o.CPU, o.Method = 0, &model.MethodOptions{}
 		}
 		g.Classes = append(g.Classes, Class{Options: o})
 		return len(g.Classes) - 1
@@ -127,12 +127,12 @@ func (r *patternRun) drive() {
 		actors += r.callers
 	}
 	for i := range actors {
-		restarts := raygo.Options{MaxRetries: -1, Actor: &raygo.ActorOptions{}}
+		restarts := model.Options{MaxRetries: -1, Actor: &model.ActorOptions{}}
 		r.createActor(driver.proc, w.peers[1+i%(r.peers-1)], restarts)
 	}
 	r.roots = 1
 	w.At(patternBegins, func() {
-		var results []raygo.ObjectID
+		var results []model.ObjectID
 		for i := range r.callers {
 			c := &chat{actor: -1, body: func(s *script) { (&patternCaller{patternRun: r, s: s}).round(0) }}
 			if r.callersAreActors {
@@ -140,7 +140,7 @@ func (r *patternRun) drive() {
 			}
 			results = append(results, r.submit(driver, c, r.callerClass, 0))
 		}
-		r.await(driver, results, raygo.WantValue, func() {
+		r.await(driver, results, model.WantValue, func() {
 			driver.release(results...)
 			r.roots, r.lastEnd = 0, w.now
 			if r.losesMachine {
@@ -154,7 +154,7 @@ func (r *patternRun) drive() {
 }
 
 // submit makes a call with so many further bytes in its arguments, and returns its result.
-func (r *patternRun) submit(s *script, c *chat, class, padding int, deps ...raygo.ObjectID) raygo.ObjectID {
+func (r *patternRun) submit(s *script, c *chat, class, padding int, deps ...model.ObjectID) model.ObjectID {
 	x := s.proc
 	c.id, c.number = x.nextID(), len(r.chats)
 	r.chats = append(r.chats, c)
@@ -163,14 +163,14 @@ func (r *patternRun) submit(s *script, c *chat, class, padding int, deps ...rayg
 		Args: append(args(c.number), make([]byte, padding)...),
 	}
 	if c.actor >= 0 {
-		e.Nested = []raygo.ObjectID{r.actors[c.actor].Object(raygo.HandleIndex)}
+		e.Nested = []model.ObjectID{r.actors[c.actor].Object(model.HandleIndex)}
 	}
 	s.step(e)
 	return c.id.Object(0)
 }
 
 // await waits for objects, and with WantValue for their bytes.
-func (r *patternRun) await(s *script, ids []raygo.ObjectID, mode raygo.WantMode, then func()) {
+func (r *patternRun) await(s *script, ids []model.ObjectID, mode model.WantMode, then func()) {
 	x, left, done := s.proc, len(ids), s.wait(then)
 	arrived := func(content, bool) {
 		left--
@@ -183,7 +183,7 @@ func (r *patternRun) await(s *script, ids []raygo.ObjectID, mode raygo.WantMode,
 			switch {
 			case n.Value.Kind == msg.Failed:
 				r.w.Fail("%s has failed: %s", show(id), show(&n.Value))
-			case n.Value.Kind == msg.Stored && mode == raygo.WantValue:
+			case n.Value.Kind == msg.Stored && mode == model.WantValue:
 				x.p.value(n, x.proc, arrived)
 			default:
 				arrived(content{}, false)
@@ -206,7 +206,7 @@ func (r *patternRun) serve(server, size int) *chat {
 				workers += len(p.workers)
 			}
 			r.served[c], r.lastEnd, r.mostWorkers = true, max(r.lastEnd, r.w.now), max(r.mostWorkers, workers)
-			s.report(raygo.StatusOK, msg.Outcome{Value: r.result(s, size)})
+			s.report(model.StatusOK, msg.Outcome{Value: r.result(s, size)})
 		})
 	}
 	return c
@@ -233,17 +233,17 @@ type patternCaller struct {
 
 	calls int
 	// original is the stored copy of a repeated argument. It is among kept, which are released at the end.
-	original raygo.ObjectID
-	kept     []raygo.ObjectID
+	original model.ObjectID
+	kept     []model.ObjectID
 }
 
 func (c *patternCaller) round(n int) {
 	if n == c.rounds {
-		c.s.report(raygo.StatusOK, msg.Outcome{Value: inline(content{})})
+		c.s.report(model.StatusOK, msg.Outcome{Value: inline(content{})})
 		c.s.release(c.kept...)
 		return
 	}
-	var results []raygo.ObjectID
+	var results []model.ObjectID
 	for range c.width {
 		result := c.call()
 		if c.use == passesOn {
@@ -259,17 +259,17 @@ func (c *patternCaller) round(n int) {
 	}
 	switch c.use {
 	case reads, passesOn:
-		c.await(c.s, results, raygo.WantValue, next)
+		c.await(c.s, results, model.WantValue, next)
 	case keeps:
 		c.kept = append(c.kept, results...)
-		c.await(c.s, results, raygo.WantExists, func() { c.round(n + 1) })
+		c.await(c.s, results, model.WantExists, func() { c.round(n + 1) })
 	case ignores:
 		next()
 	}
 }
 
 // call makes a call with the pattern's argument. It asks the core about a medium one, as a real peer does.
-func (c *patternCaller) call() raygo.ObjectID {
+func (c *patternCaller) call() model.ObjectID {
 	x, call := c.s.proc, c.serve(0, c.resultSize)
 	class := x.p.classID(c.j, c.firstClass)
 	stores := x.p.core.StoresArguments(x.proc, false, class)
@@ -283,7 +283,7 @@ func (c *patternCaller) call() raygo.ObjectID {
 	if !c.original.IsZero() {
 		return c.submit(c.s, call, c.firstClass, 0, c.original)
 	}
-	id := raygo.NewTaskID(c.j.ID, x.proc, raygo.SeqLimit+x.seq).Object(0)
+	id := model.NewTaskID(c.j.ID, x.proc, model.SeqLimit+x.seq).Object(0)
 	c.s.step(&msg.Put{Object: id, Proc: x.proc, Value: x.p.keep(id, uint64(c.argumentSize), content{})})
 	if c.repeatsArgument {
 		c.original, c.kept = id, append(c.kept, id)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
@@ -53,11 +53,11 @@ type Peer struct {
 	watches bool
 
 	workers  map[msg.WorkerID]*worker
-	attached map[raygo.ProcID]process
-	store    map[raygo.ObjectID]*stored
+	attached map[model.ProcID]process
+	store    map[model.ObjectID]*stored
 
 	// dropped has the moment at which each object was last evicted, or could not be copied.
-	dropped map[raygo.ObjectID]time.Duration
+	dropped map[model.ObjectID]time.Duration
 	// refusedJob is when the peer last could not open a job, or 0. Its owner then takes it to refuse copies.
 	refusedJob time.Duration
 
@@ -65,7 +65,7 @@ type Peer struct {
 	fetches map[execution]*fetching
 
 	// flights are the transfers of objects to this peer that are under way.
-	flights map[raygo.ObjectID]*flight
+	flights map[model.ObjectID]*flight
 
 	// drafts is how many bytes of the store are reserved for objects that are being written or
 	// fetched.
@@ -78,7 +78,7 @@ type Peer struct {
 	uplink time.Duration
 
 	// sending and receiving count its transfers with Net.Switched.
-	sending   map[raygo.ObjectID]int
+	sending   map[model.ObjectID]int
 	receiving int
 
 	// classes and classIDs translate between the core's class IDs and the classes of the programs.
@@ -86,7 +86,7 @@ type Peer struct {
 	classIDs map[classKey]msg.ClassID
 
 	// programs has the jobs of other owners that the core has opened here.
-	programs map[raygo.JobID]*program
+	programs map[model.JobID]*program
 
 	// memos are the memoized results, by memoKey.
 	memos map[string]*memo
@@ -95,7 +95,7 @@ type Peer struct {
 	nesting []*memo
 
 	// asked has the key of each call whose lookup missed, until its result comes.
-	asked map[raygo.TaskID]string
+	asked map[model.TaskID]string
 
 	// nextClass is the latest class ID that the peer gave out.
 	nextClass msg.ClassID
@@ -118,13 +118,13 @@ type Peer struct {
 	draining bool
 
 	// logs are the logs of jobs on the peer's disk. They survive a restart.
-	logs map[raygo.JobID]*msg.LogFound
+	logs map[model.JobID]*msg.LogFound
 
 	// diskBusy is the moment at which the latest write of a log ends.
 	diskBusy time.Duration
 
 	// saved are the objects that owners had the peer write to its disk. They survive a restart too.
-	saved map[raygo.ObjectID]*stored
+	saved map[model.ObjectID]*stored
 
 	// client is the program that uses the detached job here in a Failover world, or nil.
 	client *client
@@ -132,7 +132,7 @@ type Peer struct {
 
 // classKey names a class of a job's program.
 type classKey struct {
-	job   raygo.JobID
+	job   model.JobID
 	class int
 }
 
@@ -147,7 +147,7 @@ type program struct {
 
 // execution names one award of a task.
 type execution struct {
-	task  raygo.TaskID
+	task  model.TaskID
 	award uint32
 }
 
@@ -160,8 +160,8 @@ type process interface {
 
 func newPeer(w *World, i int, m *Machine) *Peer {
 	return &Peer{
-		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[raygo.JobID]*msg.LogFound{},
-		saved: map[raygo.ObjectID]*stored{}, sending: map[raygo.ObjectID]int{}, failures: map[classKey]int{},
+		Name: fmt.Sprintf("p%d", i), w: w, index: i, m: m, logs: map[model.JobID]*msg.LogFound{},
+		saved: map[model.ObjectID]*stored{}, sending: map[model.ObjectID]int{}, failures: map[classKey]int{},
 		endedAt: map[classKey]time.Duration{},
 	}
 }
@@ -190,13 +190,13 @@ func (w *World) boot(p *Peer) {
 	if w.cfg.Record != nil {
 		p.record = w.cfg.Record(p.Name, cfg)
 	}
-	p.workers, p.attached = map[msg.WorkerID]*worker{}, map[raygo.ProcID]process{}
-	p.store, p.fetches = map[raygo.ObjectID]*stored{}, map[execution]*fetching{}
+	p.workers, p.attached = map[msg.WorkerID]*worker{}, map[model.ProcID]process{}
+	p.store, p.fetches = map[model.ObjectID]*stored{}, map[execution]*fetching{}
 	p.drafts = 0
-	p.dropped, p.flights = map[raygo.ObjectID]time.Duration{}, map[raygo.ObjectID]*flight{}
+	p.dropped, p.flights = map[model.ObjectID]time.Duration{}, map[model.ObjectID]*flight{}
 	p.classes, p.classIDs = map[msg.ClassID]classKey{}, map[classKey]msg.ClassID{}
-	p.programs = map[raygo.JobID]*program{}
-	p.memos, p.nesting, p.asked = map[string]*memo{}, nil, map[raygo.TaskID]string{}
+	p.programs = map[model.JobID]*program{}
+	p.memos, p.nesting, p.asked = map[string]*memo{}, nil, map[model.TaskID]string{}
 	p.client = nil
 	for _, j := range w.jobs {
 		if found := p.logs[j.ID]; found != nil {
@@ -214,9 +214,9 @@ func (w *World) boot(p *Peer) {
 // advert is what others are told of a peer.
 func (p *Peer) advert() *msg.PeerUp {
 	r := &p.m.Resources
-	totals := map[string]raygo.Quantity{raygo.CPU: r.CPU, raygo.Memory: raygo.Quantity(r.Memory)}
+	totals := map[string]model.Quantity{model.CPU: r.CPU, model.Memory: model.Quantity(r.Memory)}
 	if len(r.GPUIDs) > 0 {
-		totals[raygo.GPU] = raygo.Unit * raygo.Quantity(len(r.GPUIDs))
+		totals[model.GPU] = model.Unit * model.Quantity(len(r.GPUIDs))
 	}
 	maps.Copy(totals, r.Custom)
 	return &msg.PeerUp{
@@ -381,7 +381,7 @@ func (p *Peer) toWorker(id msg.WorkerID, f func(*worker)) {
 }
 
 // toProcess calls f with a process after ipcDelay, if the process is attached then.
-func (p *Peer) toProcess(id raygo.ProcID, f func(process)) {
+func (p *Peer) toProcess(id model.ProcID, f func(process)) {
 	p.at(ipcDelay, func() {
 		if x := p.attached[id]; x != nil {
 			f(x)
@@ -397,7 +397,7 @@ func (p *Peer) receive(from *Peer, message msg.Message) {
 }
 
 // proc makes an ID for a process that attaches here.
-func (p *Peer) proc() raygo.ProcID {
+func (p *Peer) proc() model.ProcID {
 	p.procs++
-	return raygo.ProcID(uint64(p.tag())<<32 | uint64(p.procs))
+	return model.ProcID(uint64(p.tag())<<32 | uint64(p.procs))
 }

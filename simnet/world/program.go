@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // Program is what a simulated driver runs: classes and a graph of calls.
@@ -17,7 +17,7 @@ type Program struct {
 }
 
 // Class is a function with its options.
-type Class struct{ Options raygo.Options }
+type Class struct{ Options model.Options }
 
 // Task is one call. Its value follows from its number and from the values of
 // what it takes and of what it calls.
@@ -31,7 +31,7 @@ type Task struct {
 	At       time.Duration // when the driver submits it, after its stage began
 	Deps     []int         // earlier calls of the driver whose values it takes
 	Run      time.Duration
-	Size     uint64 // of its value; above raygo.InlineLimit it is stored
+	Size     uint64 // of its value; above model.InlineLimit it is stored
 	Children []int  // calls that it makes itself, and gets
 
 	// Items is how many items the call yields, if its class is a generator.
@@ -70,8 +70,8 @@ type Task struct {
 }
 
 // Ordinary is a class with the default options, changed by set.
-func Ordinary(set ...func(*raygo.Options)) Class {
-	o := raygo.DefaultOptions()
+func Ordinary(set ...func(*model.Options)) Class {
+	o := model.DefaultOptions()
 	for _, f := range set {
 		f(&o)
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -29,7 +29,7 @@ func (p *Peer) openJob(e *msg.JobOpened) {
 }
 
 // keepProgram lets the peer at which a job began go on with it under another owner.
-func (p *Peer) keepProgram(job raygo.JobID) {
+func (p *Peer) keepProgram(job model.JobID) {
 	if p.programs[job] == nil {
 		p.programs[job] = &program{here: true}
 	}
@@ -66,7 +66,7 @@ func (p *Peer) classID(j *Job, class int) msg.ClassID {
 
 // discardJob drops the program, callers, stored objects and classes of a job that the core is done
 // with.
-func (p *Peer) discardJob(job raygo.JobID) {
+func (p *Peer) discardJob(job model.JobID) {
 	delete(p.programs, job)
 	p.w.service.jobDone(p)
 	if c := p.client; c != nil && c.j.ID == job {

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
@@ -173,14 +173,14 @@ func (d *plan) net() {
 // two CPUs or more, and peer 1 has GPUs.
 func (d *plan) machine(i int) {
 	m := Machine{
-		Resources:  msg.Resources{CPU: raygo.Unit * raygo.Quantity(d.n(1, 6)), Memory: 1 << 30},
+		Resources:  msg.Resources{CPU: model.Unit * model.Quantity(d.n(1, 6)), Memory: 1 << 30},
 		Labels:     map[string]string{"zone": fmt.Sprint("z", i%3)},
 		MaxWorkers: 200, Start: d.time(10*time.Millisecond, 150*time.Millisecond),
 		Skew: d.time(0, 20*time.Second) - 10*time.Second,
 	}
 	if i == 0 || d.one(3) {
-		m.Resources.Custom = map[string]raygo.Quantity{"x": raygo.Unit * 2}
-		m.Resources.CPU = max(m.Resources.CPU, 2*raygo.Unit)
+		m.Resources.Custom = map[string]model.Quantity{"x": model.Unit * 2}
+		m.Resources.CPU = max(m.Resources.CPU, 2*model.Unit)
 	}
 	if i == 1 || d.one(4) {
 		m.Resources.GPUIDs = []string{"g0", "g1"}
@@ -227,19 +227,19 @@ func (d *plan) classes() []Class {
 	zone := fmt.Sprint("zone=z", d.n(0, 2))
 	soft := fmt.Sprint("p", d.n(0, len(d.cfg.Peers)-1))
 	for i := range cs {
-		cs[i] = Ordinary(func(o *raygo.Options) {
+		cs[i] = Ordinary(func(o *model.Options) {
 			o.MaxRetries = -1
 			switch i {
 			case cHalf:
-				o.CPU = raygo.Unit / 2
+				o.CPU = model.Unit / 2
 			case cFree:
 				o.CPU = 0
 			case cSpread:
-				o.Strategy.Kind = raygo.StrategySpread
+				o.Strategy.Kind = model.StrategySpread
 			case cPack:
-				o.Strategy.Kind = raygo.StrategyPack
+				o.Strategy.Kind = model.StrategyPack
 			case cSoft:
-				o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: soft, Soft: true}
+				o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: soft, Soft: true}
 			case cUrgent:
 				o.Priority = 1
 			case cParts:
@@ -250,13 +250,13 @@ func (d *plan) classes() []Class {
 			case cNone:
 				o.NumReturns = 0
 			case cTwo:
-				o.CPU = 2 * raygo.Unit
+				o.CPU = 2 * model.Unit
 			case cCustom:
-				o.Custom = map[string]raygo.Quantity{"x": raygo.Unit}
+				o.Custom = map[string]model.Quantity{"x": model.Unit}
 			case cGPU:
-				o.GPU = raygo.Unit / 2
+				o.GPU = model.Unit / 2
 			case cLabels:
-				o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: zone}
+				o.Strategy = model.Strategy{Kind: model.StrategyLabels, Selector: zone}
 			}
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 )
 
@@ -104,15 +104,15 @@ func (q *plainQueue) planHosts() {
 	for _, m := range q.Peers {
 		r := &m.Resources
 		h := &host{free: map[string]float64{
-			raygo.CPU: r.CPU.Float(), raygo.GPU: float64(len(r.GPUIDs)), scarce: r.Custom[scarce].Float(),
+			model.CPU: r.CPU.Float(), model.GPU: float64(len(r.GPUIDs)), scarce: r.Custom[scarce].Float(),
 		}}
 		h.hasStore = m.Store > 0
 		q.hosts = append(q.hosts, h)
 		q.events.push(m.Late, func() { h.up = !m.Broken.Sick })
 	}
 	for _, t := range q.Tenants {
-		q.hosts[t.Peer].free[raygo.CPU] -= float64(t.CPUs)
-		q.events.push(t.Until, func() { q.hosts[t.Peer].free[raygo.CPU] += float64(t.CPUs) })
+		q.hosts[t.Peer].free[model.CPU] -= float64(t.CPUs)
+		q.events.push(t.Until, func() { q.hosts[t.Peer].free[model.CPU] += float64(t.CPUs) })
 	}
 	if q.Victim > 0 {
 		q.events.push(q.CrashAt, func() { q.crash(q.hosts[q.Victim]) })
@@ -159,10 +159,10 @@ func (q *plainQueue) hasArguments(c *call) bool {
 // dispatch gives out the free CPUs.
 func (q *plainQueue) dispatch() {
 	for _, h := range q.hosts {
-		for h.up && len(h.resumes) > 0 && h.free[raygo.CPU] >= 1 {
+		for h.up && len(h.resumes) > 0 && h.free[model.CPU] >= 1 {
 			c := h.resumes[0]
 			h.resumes = h.resumes[1:]
-			h.free[raygo.CPU]--
+			h.free[model.CPU]--
 			if c.Meets != nil {
 				q.work(c)
 			} else {
@@ -171,7 +171,7 @@ func (q *plainQueue) dispatch() {
 		}
 	}
 	fitsNowhere := make([]bool, len(q.needs))
-	hasFreeCPU := func(h *host) bool { return h.up && h.free[raygo.CPU] >= 1 }
+	hasFreeCPU := func(h *host) bool { return h.up && h.free[model.CPU] >= 1 }
 	for i := 0; i < len(q.ready) && slices.ContainsFunc(q.hosts, hasFreeCPU); i++ {
 		c := q.ready[i]
 		if fitsNowhere[c.Class] {
@@ -202,8 +202,8 @@ func (q *plainQueue) anyFreeCPU(c *call) (chosen *host) {
 			fits = fits && h.free[name] >= amount
 		}
 		if fits {
-			cpus += h.free[raygo.CPU]
-			if q.rng.Float64()*cpus < h.free[raygo.CPU] {
+			cpus += h.free[model.CPU]
+			if q.rng.Float64()*cpus < h.free[model.CPU] {
 				chosen = h
 			}
 		}
@@ -243,7 +243,7 @@ func (q *plainQueue) start(c *call, h *host) {
 
 // fetch brings a call's result to a host, from the holder whose link is free first. It returns when that is done.
 func (q *plainQueue) fetch(c *call, to *host) time.Duration {
-	if _, has := c.copies[to]; has || c.hasFailed || c.Size <= raygo.InlineLimit {
+	if _, has := c.copies[to]; has || c.hasFailed || c.Size <= model.InlineLimit {
 		return c.copies[to]
 	}
 	var from *host
@@ -270,7 +270,7 @@ func (q *plainQueue) meet(c *call) {
 	}
 	c.hasMet = true
 	if m.Blocks {
-		c.at.free[raygo.CPU]++
+		c.at.free[model.CPU]++
 	}
 	if len(q.meetings[m]) < m.Size {
 		return
@@ -306,7 +306,7 @@ func (c *call) writing() time.Duration {
 }
 
 func (q *plainQueue) callChildren(c *call) {
-	c.at.free[raygo.CPU]++
+	c.at.free[model.CPU]++
 	c.children = len(c.Children)
 	for _, i := range c.Children {
 		q.queueIfReady(&call{Task: &q.Program.Tasks[i], parent: c, parentTry: c.try, wanted: true})
@@ -375,7 +375,7 @@ func (q *plainQueue) crash(h *host) {
 	h.up = false
 	for _, c := range q.calls {
 		maps.DeleteFunc(c.copies, func(holder *host, _ time.Duration) bool { return holder == h })
-		if len(c.copies) == 0 && c.Size > raygo.InlineLimit {
+		if len(c.copies) == 0 && c.Size > model.InlineLimit {
 			c.copies = nil
 		}
 	}

@@ -3,12 +3,12 @@ package world
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // defaultAhead is how many items a generator that sets no bound may be ahead.
-const defaultAhead = raygo.DefaultBackpressureItems
+const defaultAhead = model.DefaultBackpressureItems
 
 // sum computes the task's value from the arguments that it actually received, so that a wrong one
 // shows.
@@ -19,11 +19,11 @@ func (r *run) sum() uint64 {
 	}
 	h := mix(uint64(r.i), 7)
 	g := r.k.job.Program
-	values := map[raygo.ObjectID]*msg.Value{}
+	values := map[model.ObjectID]*msg.Value{}
 	for i := range r.x.Values {
 		values[r.x.Values[i].ID] = &r.x.Values[i].Value
 	}
-	get := func(id raygo.ObjectID) uint64 {
+	get := func(id model.ObjectID) uint64 {
 		v := values[id]
 		switch {
 		case v == nil:
@@ -67,14 +67,14 @@ func (r *run) finish() {
 	k := r.k
 	switch {
 	case r.unlucky:
-		f := raygo.Fail(raygo.CodeApp, "a child failed")
-		r.report(raygo.StatusFailed, []msg.Outcome{
+		f := model.Fail(model.CodeApp, "a child failed")
+		r.report(model.StatusFailed, []msg.Outcome{
 			{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}},
 		})
 		return
 	case int(r.x.Attempt) < r.task.FailFirst:
-		f := raygo.Fail(raygo.CodeApp, "attempt %d fails", r.x.Attempt)
-		r.report(raygo.StatusRetry, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
+		f := model.Fail(model.CodeApp, "attempt %d fails", r.x.Attempt)
+		r.report(model.StatusRetry, []msg.Outcome{{Value: msg.Value{Kind: msg.Failed, Code: f.Code, Failure: f}}})
 		return
 	}
 	sum := r.sum()
@@ -92,20 +92,20 @@ func (r *run) finish() {
 	default:
 		c := content{sum: sum}
 		if r.task.Puts > 0 {
-			c.nested = []raygo.ObjectID{r.put(part(sum, 0))}
+			c.nested = []model.ObjectID{r.put(part(sum, 0))}
 		}
 		values = append(values, c)
 	}
-	r.write(from, values, func(written []msg.Outcome) { r.report(raygo.StatusOK, append(outs, written...)) })
+	r.write(from, values, func(written []msg.Outcome) { r.report(model.StatusOK, append(outs, written...)) })
 }
 
 // put stores an object of the task's own.
-func (r *run) put(sum uint64) raygo.ObjectID {
+func (r *run) put(sum uint64) model.ObjectID {
 	k := r.k
 	k.seq++
-	id := raygo.NewTaskID(k.job.ID, k.proc, k.seq).Object(0)
+	id := model.NewTaskID(k.job.ID, k.proc, k.seq).Object(0)
 	v := inline(content{sum: sum})
-	if r.task.Puts > raygo.InlineLimit {
+	if r.task.Puts > model.InlineLimit {
 		v = k.p.keep(id, k.p.w.storedSize(r.task.Puts), content{sum: sum})
 	}
 	if k.job.Program.Classes[r.task.Class].Options.Memoize {
@@ -119,14 +119,14 @@ func (r *run) put(sum uint64) raygo.ObjectID {
 // storedSize is the size that a value has in stores, if its program makes it large.
 func (w *World) storedSize(size uint64) uint64 {
 	if w.cfg.Medium {
-		return raygo.InlineLimit - size%(raygo.InlineLimit-msg.SmallLimit)
+		return model.InlineLimit - size%(model.InlineLimit-msg.SmallLimit)
 	}
 	return size
 }
 
 // draft is a value that a process writes into the store.
 type draft struct {
-	id   raygo.ObjectID
+	id   model.ObjectID
 	size uint64
 	c    content
 }
@@ -139,7 +139,7 @@ const writeRate = 100e6
 func (r *run) write(from uint32, values []content, then func([]msg.Outcome)) {
 	p, size := r.k.p, r.task.Size
 	outs := make([]msg.Outcome, len(values))
-	if size <= raygo.InlineLimit {
+	if size <= model.InlineLimit {
 		for i, c := range values {
 			outs[i] = msg.Outcome{Index: from + uint32(i), Nested: c.nested, Value: inline(c)}
 		}
@@ -175,7 +175,7 @@ func (r *run) forget() {
 
 // report ends the run and gives the core its result. The worker then releases the refs that the run
 // held, and goes on with its next task.
-func (r *run) report(status raygo.Status, outs []msg.Outcome) {
+func (r *run) report(status model.Status, outs []msg.Outcome) {
 	k := r.k
 	r.end()
 	r.countOutcome(status)
@@ -185,7 +185,7 @@ func (r *run) report(status raygo.Status, outs []msg.Outcome) {
 		Worker: k.id, Task: r.x.Task, Award: r.x.Award, Status: status, Run: k.p.w.now - r.began,
 		Items: r.items, Outcomes: outs,
 	})
-	var refs []raygo.ObjectID
+	var refs []model.ObjectID
 	for _, c := range r.children {
 		refs = append(refs, c.Object(0))
 	}
@@ -207,7 +207,7 @@ func (r *run) produce() {
 	}
 	switch {
 	case int(r.items) >= r.task.Items:
-		r.report(raygo.StatusOK, nil)
+		r.report(model.StatusOK, nil)
 	case int64(r.items)-int64(r.taken) >= int64(limit):
 		r.stalled = true
 	default:

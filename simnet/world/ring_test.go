@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -20,7 +20,7 @@ func busiestInRing(t *testing.T, peers int) float64 {
 	const calls = 200
 	cfg := Config{Seed: 1, CheckEvery: 1 << 20, Publishing: msg.PublishOnNeed, Net: Net{Latency: time.Millisecond}}
 	for range peers {
-		cfg.Peers = append(cfg.Peers, Machine{Resources: msg.Resources{CPU: raygo.Unit}})
+		cfg.Peers = append(cfg.Peers, Machine{Resources: msg.Resources{CPU: model.Unit}})
 	}
 	w := New(cfg)
 	ch := &chatter{w: w, harmless: true, procs: map[*worker]*chatProc{}}
@@ -30,7 +30,7 @@ func busiestInRing(t *testing.T, peers int) float64 {
 	w.At(2*time.Second, func() {
 		x := ch.attach()
 		for _, p := range w.peers {
-			ch.createActor(x, p, raygo.Options{Actor: &raygo.ActorOptions{Unordered: true, Concurrency: 2}})
+			ch.createActor(x, p, model.Options{Actor: &model.ActorOptions{Unordered: true, Concurrency: 2}})
 		}
 		driver := &script{proc: x, chat: &chat{actor: -1}, x: &msg.Execute{}, rng: rand.New(rand.NewPCG(1, 1))}
 		for i := range peers {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -37,12 +37,12 @@ type script struct {
 func (s *script) step(e msg.Event) { s.proc.p.step(e) }
 func (s *script) one(in int) bool  { return s.rng.IntN(in) == 0 }
 
-func (s *script) release(ids ...raygo.ObjectID) {
+func (s *script) release(ids ...model.ObjectID) {
 	s.step(&msg.Release{Proc: s.proc.proc, Objects: ids})
 }
 
-func (s *script) borrow(id raygo.ObjectID) {
-	s.step(&msg.Borrow{Proc: s.proc.proc, Objects: []raygo.ObjectID{id}})
+func (s *script) borrow(id model.ObjectID) {
+	s.step(&msg.Borrow{Proc: s.proc.proc, Objects: []model.ObjectID{id}})
 }
 
 func (s *script) begin() {
@@ -164,7 +164,7 @@ func (s *script) submit(c *chat, then func()) {
 	e := &msg.Submit{Task: c.id, Proc: x.proc, Parent: s.x.Task, Args: args(c.number)}
 	isMethod, retries := 0, 0
 	if c.actor >= 0 {
-		isMethod, e.Nested = 1, []raygo.ObjectID{ch.actors[c.actor].Object(raygo.HandleIndex)}
+		isMethod, e.Nested = 1, []model.ObjectID{ch.actors[c.actor].Object(model.HandleIndex)}
 	}
 	if c.outcome == retriedError {
 		retries = 1
@@ -177,7 +177,7 @@ func (s *script) submit(c *chat, then func()) {
 		e.Nested = append(e.Nested, c.inside.id)
 	}
 	if c.hasHandle {
-		e.Nested = append(e.Nested, ch.actors[s.rng.IntN(len(ch.actors))].Object(raygo.HandleIndex))
+		e.Nested = append(e.Nested, ch.actors[s.rng.IntN(len(ch.actors))].Object(model.HandleIndex))
 	}
 	s.step(e)
 	result := &chatRef{id: c.id.Object(0), sum: c.sum(0), of: c}
@@ -256,7 +256,7 @@ func (s *script) fetch(r *chatRef, then func()) {
 		})
 	}
 	x.values[r.id] = append(x.values[r.id], take)
-	s.step(&msg.Want{Proc: x.proc, Objects: []raygo.ObjectID{r.id}})
+	s.step(&msg.Want{Proc: x.proc, Objects: []model.ObjectID{r.id}})
 }
 
 // noteReturn has later calls stay behind those that a task has made before it returned. A call that waits for an
@@ -272,7 +272,7 @@ func (s *script) noteReturn(of *chat) {
 	}
 }
 
-func (s *script) failed(of *chat, id raygo.ObjectID, why *msg.Value) {
+func (s *script) failed(of *chat, id model.ObjectID, why *msg.Value) {
 	ch := s.proc.ch
 	if ch.harmless && !of.canFail() && !s.chat.isAbandoned() && !s.isStopped {
 		ch.w.Fail("law 16: %s has failed: %s", show(id), show(why))
@@ -282,7 +282,7 @@ func (s *script) failed(of *chat, id raygo.ObjectID, why *msg.Value) {
 // read takes the items of a stream. It keeps some, and may close the stream early.
 func (s *script) read(c *chat, then func()) {
 	x, w := s.proc, s.proc.ch.w
-	done, completed := s.wait(then), c.id.Object(raygo.CompletedIndex)
+	done, completed := s.wait(then), c.id.Object(model.CompletedIndex)
 	holdsList, stopAt := s.one(3), uint32(c.items+1)
 	if s.one(4) {
 		stopAt, c.mayFail = uint32(s.rng.IntN(c.items+1)), true
@@ -333,7 +333,7 @@ func (s *script) read(c *chat, then func()) {
 func (s *script) stop() {
 	s.isStopped = true
 	if !s.hasBegun {
-		s.report(raygo.StatusNotStarted)
+		s.report(model.StatusNotStarted)
 		return
 	}
 	s.credit(s.taken)
@@ -356,7 +356,7 @@ func (s *script) value(index uint32) msg.Outcome {
 		return msg.Outcome{Index: index, Value: x.p.keep(c.id.Object(index), x.ch.w.storedSize(large), v)}
 	case valueWithRef:
 		inner := s.put(mix(v.sum, 1))
-		s.refs, v.nested = append(s.refs, inner), []raygo.ObjectID{inner.id}
+		s.refs, v.nested = append(s.refs, inner), []model.ObjectID{inner.id}
 	case smallValue, appError, retriedError:
 	}
 	return msg.Outcome{Index: index, Value: inline(v), Nested: v.nested}
@@ -365,41 +365,41 @@ func (s *script) value(index uint32) msg.Outcome {
 // finish returns what the call is planned to.
 func (s *script) finish() {
 	c := s.chat
-	failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "as planned"))}
+	failure := msg.Outcome{Value: msg.Fail(model.Fail(model.CodeApp, "as planned"))}
 	switch {
 	case s.proc.k == nil:
 		s.letGo()
 		s.proc.ch.roots--
 	case s.isStopped:
-		s.report(raygo.StatusCancelled, failure)
+		s.report(model.StatusCancelled, failure)
 	case c.shape == streamed:
 		s.yield(s.x.From)
 	case c.outcome == appError:
-		s.report(raygo.StatusFailed, failure)
+		s.report(model.StatusFailed, failure)
 	case c.outcome == retriedError && s.x.Attempt == 0:
-		s.report(raygo.StatusRetry, failure)
+		s.report(model.StatusRetry, failure)
 	case c.shape == twoParts:
-		s.report(raygo.StatusOK, msg.Outcome{Value: msg.Value{Kind: msg.Composite, Parts: 2}}, s.value(1), s.value(2))
+		s.report(model.StatusOK, msg.Outcome{Value: msg.Value{Kind: msg.Composite, Parts: 2}}, s.value(1), s.value(2))
 	case c.shape == nothing:
-		s.report(raygo.StatusOK)
+		s.report(model.StatusOK)
 	default:
-		s.report(raygo.StatusOK, s.value(0))
+		s.report(model.StatusOK, s.value(0))
 	}
 }
 
 // yield sends the items from an index on. A first attempt that is to be retried fails halfway.
 func (s *script) yield(index uint32) {
 	c := s.chat
-	failure := msg.Outcome{Value: msg.Fail(raygo.Fail(raygo.CodeApp, "as planned"))}
+	failure := msg.Outcome{Value: msg.Fail(model.Fail(model.CodeApp, "as planned"))}
 	switch {
 	case s.isStopped:
-		s.report(raygo.StatusCancelled, failure)
+		s.report(model.StatusCancelled, failure)
 	case c.outcome == retriedError && s.x.Attempt == 0 && int(index) >= c.items/2:
-		s.report(raygo.StatusRetry, failure)
+		s.report(model.StatusRetry, failure)
 	case int(index) == c.items && c.outcome == appError:
-		s.report(raygo.StatusFailed, failure)
+		s.report(model.StatusFailed, failure)
 	case int(index) == c.items:
-		s.report(raygo.StatusOK)
+		s.report(model.StatusOK)
 	case index >= ahead && index-ahead >= s.taken:
 		s.onCredit = func() { s.yield(index) }
 	default:
@@ -415,7 +415,7 @@ func (s *script) letGo() {
 }
 
 // report ends the script, and begins the next.
-func (s *script) report(status raygo.Status, outcomes ...msg.Outcome) {
+func (s *script) report(status model.Status, outcomes ...msg.Outcome) {
 	x := s.proc
 	x.queue = slices.DeleteFunc(x.queue, func(other *script) bool { return other == s })
 	ran := 100 * time.Microsecond

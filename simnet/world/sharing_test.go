@@ -5,16 +5,16 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestASickHostFailsNoTaskWithARetry(t *testing.T) {
-	for _, strategy := range []raygo.StrategyKind{raygo.StrategyDefault, raygo.StrategySpread} {
+	for _, strategy := range []model.StrategyKind{model.StrategyDefault, model.StrategySpread} {
 		for _, run := range []time.Duration{10 * ms, time.Second, time.Minute} {
 			took := func(peers []Machine) time.Duration {
 				b := &builder{link: slowLink, classes: map[string]int{}}
 				b.put(0)
-				b.define("f", func(o *raygo.Options) { o.MaxRetries, o.Strategy.Kind = 1, strategy })
+				b.define("f", func(o *model.Options) { o.MaxRetries, o.Strategy.Kind = 1, strategy })
 				b.wait()
 				each(160, func(int) int { return b.call("f", run, 0) })
 				return b.measure(t, 1, peers).Makespan // The world fails if a task does.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -93,7 +93,7 @@ func (j *Job) isArgumentOf(class, producer int) bool {
 
 // setAside reports whether p may be keeping its free resources for a larger waiting class, which
 // does not fit there yet.
-func (l *laws) setAside(p *Peer, o *raygo.Options) bool {
+func (l *laws) setAside(p *Peer, o *model.Options) bool {
 	total, free := p.core.Capacity()
 	mine := sched.Shape(o)
 	for _, j := range l.w.jobs {
@@ -152,7 +152,7 @@ func (l *laws) demands() string {
 }
 
 // room reports whether a peer could take a task at this moment.
-func (l *laws) room(j *Job, p *Peer, o *raygo.Options) bool {
+func (l *laws) room(j *Job, p *Peer, o *model.Options) bool {
 	if !p.answers() || p.draining || p.m.Lie.any() || p != j.owner && !l.w.linked(p, j.owner) {
 		return false
 	}
@@ -169,13 +169,13 @@ func (l *laws) room(j *Job, p *Peer, o *raygo.Options) bool {
 }
 
 // suits reports whether a class's strategy allows a peer.
-func (l *laws) suits(p *Peer, o *raygo.Options) bool {
+func (l *laws) suits(p *Peer, o *model.Options) bool {
 	switch s := &o.Strategy; s.Kind {
-	case raygo.StrategyAffinity:
+	case model.StrategyAffinity:
 		if want := l.w.byName[s.Peer]; s.Peer != p.Name && (!s.Soft || want.up) {
 			return false
 		}
-	case raygo.StrategyLabels:
+	case model.StrategyLabels:
 		if ok, err := msg.Match(s.Selector, p.m.Labels); !ok || err != nil {
 			return false
 		}

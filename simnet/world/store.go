@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,7 +18,7 @@ import (
 // content stands in for an object's bytes: a checksum of how it was made, and its refs.
 type content struct {
 	sum    uint64
-	nested []raygo.ObjectID
+	nested []model.ObjectID
 }
 
 // inline is a value that travels in messages.
@@ -38,7 +38,7 @@ func (w *World) parse(v *msg.Value) content {
 	}
 	c := content{sum: binary.BigEndian.Uint64(v.Bytes)}
 	for rest := v.Bytes[8:]; len(rest) > 0; rest = rest[24:] {
-		c.nested = append(c.nested, raygo.ObjectID(rest))
+		c.nested = append(c.nested, model.ObjectID(rest))
 	}
 	return c
 }
@@ -68,7 +68,7 @@ func (p *Peer) room(n int64) {
 
 // seal makes a written object visible and adds pins. If the object is already here, it keeps its
 // content.
-func (p *Peer) seal(id raygo.ObjectID, size uint64, c content, cached bool, pins int) {
+func (p *Peer) seal(id model.ObjectID, size uint64, c content, cached bool, pins int) {
 	o := p.store[id]
 	if o == nil {
 		o = &stored{size: size, content: c, cached: cached}
@@ -80,7 +80,7 @@ func (p *Peer) seal(id raygo.ObjectID, size uint64, c content, cached bool, pins
 }
 
 // letGo marks an object as just used, removes it if it is deleted and has no pins, and makes room.
-func (p *Peer) letGo(id raygo.ObjectID, o *stored) {
+func (p *Peer) letGo(id model.ObjectID, o *stored) {
 	p.turn++
 	o.used = p.turn
 	if o.deleted && o.pins == 0 {
@@ -90,14 +90,14 @@ func (p *Peer) letGo(id raygo.ObjectID, o *stored) {
 }
 
 // keep stores a value that a process here has made, and returns the msg.Value that refers to it.
-func (p *Peer) keep(id raygo.ObjectID, size uint64, c content) msg.Value {
+func (p *Peer) keep(id model.ObjectID, size uint64, c content) msg.Value {
 	p.seal(id, size, c, false, 0)
 	p.name(id)
 	return msg.Value{Kind: msg.Stored, Size: size, Store: id}
 }
 
 // name tells the core the CID of a value that was made here, once it is hashed.
-func (p *Peer) name(id raygo.ObjectID) {
+func (p *Peer) name(id model.ObjectID) {
 	p.at(p.w.between(time.Millisecond, 20*time.Millisecond), func() {
 		if p.has(id) != nil {
 			p.step(&msg.Named{Object: id, CID: "cid-" + id.String()})
@@ -106,14 +106,14 @@ func (p *Peer) name(id raygo.ObjectID) {
 }
 
 // has returns an object if it is here and not deleted.
-func (p *Peer) has(id raygo.ObjectID) *stored {
+func (p *Peer) has(id model.ObjectID) *stored {
 	if o := p.store[id]; o != nil && !o.deleted {
 		return o
 	}
 	return nil
 }
 
-func (p *Peer) deleteObject(id raygo.ObjectID) {
+func (p *Peer) deleteObject(id model.ObjectID) {
 	if o := p.store[id]; o != nil {
 		o.deleted = true
 		if o.pins == 0 {
@@ -127,7 +127,7 @@ func (p *Peer) deleteObject(id raygo.ObjectID) {
 const diskRate = 200e6
 
 // pin pins an object if it is here, and returns how long restoring it takes.
-func (p *Peer) pin(id raygo.ObjectID) (time.Duration, bool) {
+func (p *Peer) pin(id model.ObjectID) (time.Duration, bool) {
 	o := p.has(id)
 	if o == nil {
 		return 0, false
@@ -141,7 +141,7 @@ func (p *Peer) pin(id raygo.ObjectID) (time.Duration, bool) {
 	return time.Duration(float64(o.size) / diskRate * float64(time.Second)), true
 }
 
-func (p *Peer) unpin(ids ...raygo.ObjectID) {
+func (p *Peer) unpin(ids ...model.ObjectID) {
 	for _, id := range ids {
 		if o := p.store[id]; o != nil && o.pins > 0 {
 			o.pins--
@@ -164,7 +164,7 @@ func (p *Peer) makeRoom() {
 	}
 	p.tellStoreUse(used)
 	for used > p.m.Store {
-		var least raygo.ObjectID
+		var least model.ObjectID
 		var found *stored
 		for id, o := range p.store {
 			if o.pins > 0 || o.disk {
@@ -201,7 +201,7 @@ func (p *Peer) tellStoreUse(used uint64) {
 }
 
 // drop evicts a copy. The core hears of it after a delay.
-func (p *Peer) drop(id raygo.ObjectID) {
+func (p *Peer) drop(id model.ObjectID) {
 	delete(p.store, id)
 	p.w.Stats.Dropped++
 	p.dropped[id] = p.w.now
@@ -209,7 +209,7 @@ func (p *Peer) drop(id raygo.ObjectID) {
 }
 
 // tell tells the core whether the object is here at this moment.
-func (p *Peer) tell(id raygo.ObjectID) {
+func (p *Peer) tell(id model.ObjectID) {
 	if p.has(id) != nil {
 		p.step(&msg.Copied{Object: id})
 		return
@@ -229,7 +229,7 @@ func (p *Peer) lag() time.Duration {
 }
 
 // evicted tells the core that the object is not here.
-func (p *Peer) evicted(id raygo.ObjectID) {
+func (p *Peer) evicted(id model.ObjectID) {
 	p.dropped[id] = p.w.now
 	p.step(&msg.Evicted{Object: id})
 }
@@ -246,14 +246,14 @@ func (p *Peer) Evict() {
 	}
 }
 
-func (p *Peer) sortedStore() []raygo.ObjectID {
-	ids := make([]raygo.ObjectID, 0, len(p.store))
+func (p *Peer) sortedStore() []model.ObjectID {
+	ids := make([]model.ObjectID, 0, len(p.store))
 	for id := range p.store {
 		ids = append(ids, id)
 	}
-	slices.SortFunc(ids, func(a, b raygo.ObjectID) int { return slices.Compare(a[:], b[:]) })
+	slices.SortFunc(ids, func(a, b model.ObjectID) int { return slices.Compare(a[:], b[:]) })
 	return ids
 }
 
 // Holds reports whether an object's bytes are in the peer's store.
-func (p *Peer) Holds(id raygo.ObjectID) bool { return p.up && p.has(id) != nil }
+func (p *Peer) Holds(id model.ObjectID) bool { return p.up && p.has(id) != nil }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,7 +13,7 @@ type worker struct {
 	p    *Peer
 	id   msg.WorkerID
 	job  *Job
-	proc raygo.ProcID
+	proc model.ProcID
 
 	// alive is true from the end of the worker's start-up until it ends or is detached.
 	alive bool
@@ -53,7 +53,7 @@ type run struct {
 
 	// children are the calls that the run has made, and values their results. A value is 0 until it
 	// has come.
-	children []raygo.TaskID
+	children []model.TaskID
 	values   []uint64
 
 	// left counts the children whose result has not come.
@@ -239,10 +239,10 @@ func (r *run) later(d time.Duration, f func()) {
 // call submits the task's children and waits for them.
 func (r *run) call() {
 	k := r.k
-	var want []raygo.ObjectID
+	var want []model.ObjectID
 	for _, c := range r.task.Children {
 		k.seq++
-		id := raygo.NewTaskID(k.job.ID, k.proc, k.seq)
+		id := model.NewTaskID(k.job.ID, k.proc, k.seq)
 		r.children = append(r.children, id)
 		want = append(want, id.Object(0))
 		class := k.p.classID(k.job, k.job.Program.Tasks[c].Class)
@@ -269,7 +269,7 @@ func (k *worker) notify(n *msg.Notify) {
 		return
 	}
 	r := k.queue[0]
-	c := slices.IndexFunc(r.children, func(t raygo.TaskID) bool { return t.Object(0) == n.Object })
+	c := slices.IndexFunc(r.children, func(t model.TaskID) bool { return t.Object(0) == n.Object })
 	if c < 0 {
 		return
 	}
@@ -323,12 +323,12 @@ func (k *worker) stop(e *msg.Stop) {
 	case i < 0:
 	case i > 0:
 		k.queue = slices.Delete(k.queue, i, i+1)
-		k.p.step(&msg.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: raygo.StatusNotStarted})
+		k.p.step(&msg.Result{Worker: k.id, Task: e.Task, Award: e.Award, Status: model.StatusNotStarted})
 	case !k.queue[0].task.Deaf:
 		r := k.queue[0]
 		r.later(time.Millisecond, func() {
-			f := raygo.Fail(raygo.CodeCancelled, "its context was cancelled")
-			r.report(raygo.StatusCancelled, []msg.Outcome{{Value: msg.Fail(f)}})
+			f := model.Fail(model.CodeCancelled, "its context was cancelled")
+			r.report(model.StatusCancelled, []msg.Outcome{{Value: msg.Fail(f)}})
 		})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -165,9 +165,9 @@ func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
 // startTenants gives each tenant a job at its own peer.
 func (wl *Workload) startTenants(w *World) {
 	for _, t := range wl.Tenants {
-		class := Ordinary(func(o *raygo.Options) {
-			o.CPU = raygo.Unit * raygo.Quantity(t.CPUs)
-			o.Strategy = raygo.Strategy{Kind: raygo.StrategyAffinity, Peer: w.peers[t.Peer].Name}
+		class := Ordinary(func(o *model.Options) {
+			o.CPU = model.Unit * model.Quantity(t.CPUs)
+			o.Strategy = model.Strategy{Kind: model.StrategyAffinity, Peer: w.peers[t.Peer].Name}
 		})
 		w.Start(t.Peer, warmUp, &Program{Classes: []Class{class}, Tasks: []Task{{Run: t.Until - warmUp}}})
 	}

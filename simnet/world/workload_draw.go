@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // scarce is the custom resource of workloads.
@@ -95,7 +95,7 @@ func (a *author) drawCluster() {
 		m := &a.Peers[i]
 		m.Store = 1 << 30
 		if a.has(Scarcity) && (i == a.steady || cpus[i] > 0 && a.oneIn(6)) {
-			m.Resources.Custom = map[string]raygo.Quantity{scarce: raygo.Unit * raygo.Quantity(a.between(1, 4))}
+			m.Resources.Custom = map[string]model.Quantity{scarce: model.Unit * model.Quantity(a.between(1, 4))}
 			m.Resources.GPUIDs = []string{"0"}
 		}
 		switch {
@@ -264,15 +264,15 @@ func (a *author) classWith(n need) int {
 	}
 	g := a.Program
 	a.wrappers[n] = len(g.Classes)
-	g.Classes = append(g.Classes, Ordinary(func(o *raygo.Options) {
+	g.Classes = append(g.Classes, Ordinary(func(o *model.Options) {
 		o.Name, o.MaxRetries = "work"+strconv.Itoa(len(g.Classes)), 100
 		switch n {
 		case twoCPUs:
-			o.CPU = 2 * raygo.Unit
+			o.CPU = 2 * model.Unit
 		case cpuAndScarce:
-			o.Custom = map[string]raygo.Quantity{scarce: raygo.Unit}
+			o.Custom = map[string]model.Quantity{scarce: model.Unit}
 		case cpuAndGPU:
-			o.GPU = raygo.Unit
+			o.GPU = model.Unit
 		}
 	}))
 	return a.wrappers[n]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -55,7 +55,7 @@ func (a *author) isNeededForMeeting(class int) bool {
 
 // limitRetries gives a class the default retries, and perhaps bad inputs.
 func (a *author) limitRetries(class int) {
-	retries := raygo.DefaultOptions().MaxRetries
+	retries := model.DefaultOptions().MaxRetries
 	a.Program.Classes[class].Options.MaxRetries = retries
 	badShare, failsEarly, mayFail := 0.0, a.oneIn(2), a.sickPeerMayFailCalls()
 	if a.has(BadInputs) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -194,9 +194,9 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 
 // Each of these programs was once much slower than with a plain queue.
 func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
-	needsDatabase := func(o *raygo.Options) { o.Custom = map[string]raygo.Quantity{scarce: raygo.Unit} }
+	needsDatabase := func(o *model.Options) { o.Custom = map[string]model.Quantity{scarce: model.Unit} }
 	withDatabase := func(peer int, peers []Machine) []Machine {
-		peers[peer].Resources.Custom = map[string]raygo.Quantity{scarce: 2 * raygo.Unit}
+		peers[peer].Resources.Custom = map[string]model.Quantity{scarce: 2 * model.Unit}
 		return peers
 	}
 	loadAndFit := func(b *builder, n int, m *Meeting) {
@@ -271,7 +271,7 @@ func TestOrdinaryProgramsKeepUpWithAPlainQueue(t *testing.T) {
 		},
 		"half of all attempts fail": func(b *builder, wl *Workload) {
 			wl.Peers = Hosts(2, 2, 2)
-			b.define("fetch", func(o *raygo.Options) { o.MaxRetries = 40 })
+			b.define("fetch", func(o *model.Options) { o.MaxRetries = 40 })
 			for i := range 600 {
 				task := &b.Tasks[b.call("fetch", 200*ms, 0)]
 				for luck := mix(uint64(i), 0); luck%2 == 1; luck /= 2 {

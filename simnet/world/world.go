@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/transcript"
@@ -95,7 +95,7 @@ type World struct {
 	loss float64
 
 	jobs  []*Job
-	byJob map[raygo.JobID]*Job
+	byJob map[model.JobID]*Job
 
 	service *service // nil unless the world has actors
 
@@ -159,7 +159,7 @@ func New(cfg Config) *World {
 	w := &World{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x776f726c64)), byName: map[string]*Peer{},
 		sessions: map[pair]*session{}, cuts: map[pair]int{}, group: make([]int, len(cfg.Peers)),
-		byJob: map[raygo.JobID]*Job{}, loss: cfg.Net.Loss,
+		byJob: map[model.JobID]*Job{}, loss: cfg.Net.Loss,
 	}
 	w.laws.init(w)
 	w.trace.init(cfg.KeepTrace)

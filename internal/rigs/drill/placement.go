@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -20,7 +20,7 @@ var errSick = errors.New("the mount of this machine is stale")
 var (
 	readMount  = raygo.Func2(readMountFn, light, spread, raygo.RetryExceptions(true))
 	limited    = raygo.Func1(limitedFn, light, spread, raygo.MaxConcurrentCalls(callLimit))
-	newReplica = raygo.Actor0(newReplicaFn, raygo.Env(map[string]string{shared.PerPeerVariable: "1 replicas"}))
+	newReplica = raygo.Actor0(newReplicaFn, raygo.Env(map[string]string{model.PerPeerVariable: "1 replicas"}))
 	serve      = raygo.Method1((*replica).serve)
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -91,13 +91,13 @@ func TestASmallPeerSurvivesArgumentsThatWait(t *testing.T) {
 		&ipc.Hello{Role: ipc.RoleDriver, Program: "flood", Functions: map[string]string{"f": ""}})
 	must(t, err)
 	must(t, arena.Close())
-	never := shared.Options{CPU: shared.Unit, Custom: map[string]shared.Quantity{"none": shared.Unit}}
+	never := model.Options{CPU: model.Unit, Custom: map[string]model.Quantity{"none": model.Unit}}
 	_, err = c.Write(ipc.AppendNumbered(nil, ipc.TypeClass, 1, &ipc.Class{Function: "f", Options: never}))
 	must(t, err)
 	arg := ipc.Arg{Kind: ipc.ArgInline, Format: ipc.FormatRaw, Bytes: make([]byte, argument)}
 	args := ipc.Args{Raw: ipc.AppendArgs(nil, []ipc.Arg{arg}, nil)}
 	flood(t, c, 4<<30/argument, func(b []byte, i uint32) []byte {
-		return ipc.AppendSubmit(b, &ipc.Submit{Task: shared.NewTaskID(w.Job, w.Proc, i), Class: 1, Args: args})
+		return ipc.AppendSubmit(b, &ipc.Submit{Task: model.NewTaskID(w.Job, w.Proc, i), Class: 1, Args: args})
 	})
 	u.survives()
 }

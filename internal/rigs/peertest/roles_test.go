@@ -16,10 +16,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
-	root "github.com/raygo/raygo"
 	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/gossip"
 	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/host"
@@ -78,7 +78,7 @@ func newLiar(t *testing.T, a *member.Authority, role member.Role, peers ...*peer
 	l.advert = gossip.Advert{
 		Peer: l.id, Incarnation: 7, Seq: 1, Platform: "linux/amd64", Wire: [2]uint16{wire.Version, wire.Version},
 		Addrs:  []string{l.host.Addrs()[0].String() + "/p2p/" + l.id},
-		Totals: map[string]root.Quantity{root.CPU: 100 * root.Unit, root.Memory: 1 << 40},
+		Totals: map[string]model.Quantity{model.CPU: 100 * model.Unit, model.Memory: 1 << 40},
 	}
 	err = l.advert.Sign(l.key.Sign)
 	check()
@@ -291,7 +291,7 @@ func TestWhoMayOnlyReadChangesNothing(t *testing.T) {
 		}
 	}
 
-	job := root.NewJobID()
+	job := model.NewJobID()
 	for _, liar := range []*liar{l, honest} {
 		if err := liar.topic.SetAdvert(&liar.advert); err != nil {
 			t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	root "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/node/link"
@@ -226,7 +226,7 @@ func (l *liar) hears(is func(msg.Message) bool) func() bool {
 
 // pose says that one of its processes has a part in a job which a peer has taken
 // over, and has it ask for an object. It returns when there is an answer.
-func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
+func (l *liar) pose(p *peertest.Peer, object model.ObjectID) {
 	l.t.Helper()
 	job, term := object.Job(), uint32(0)
 	waitFor(l.t, "the job is taken over", l.hears(func(m msg.Message) bool {
@@ -241,10 +241,10 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 		l.t.Fatal(err)
 	}
 	tag := binary.BigEndian.Uint32([]byte(id)[len(id)-4:]) | 1
-	proc := root.ProcID(uint64(tag)<<32 | 1)
+	proc := model.ProcID(uint64(tag)<<32 | 1)
 	l.say(p, &msg.ProcJoined{Proc: proc, Job: job})
 	l.say(p, &msg.Rejoin{Job: job, Term: term, Session: 1})
-	l.say(p, &msg.Want{Proc: proc, Mode: ipc.WantValue, Objects: []root.ObjectID{object}})
+	l.say(p, &msg.Want{Proc: proc, Mode: ipc.WantValue, Objects: []model.ObjectID{object}})
 	waitFor(l.t, "an answer to its process", l.hears(func(m msg.Message) bool {
 		_, ok := m.(msg.Answer)
 		return ok
@@ -253,7 +253,7 @@ func (l *liar) pose(p *peertest.Peer, object root.ObjectID) {
 
 // heard reports whether it was told something of a job that only those are told who
 // have a part in it.
-func (l *liar) heard(job root.JobID) (what []string) {
+func (l *liar) heard(job model.JobID) (what []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.lines {
@@ -291,7 +291,7 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer raygo.Release(made)
-	object, err := root.ParseObjectID(made.ID())
+	object, err := model.ParseObjectID(made.ID())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -325,7 +325,7 @@ func TestAClientGetsNothingOfAnothersJob(t *testing.T) {
 			q.ID = object.Task().String()
 		}
 		for k, op := range []wire.Op{wire.OpQuery, wire.OpQueryAll, wire.OpLook} {
-			if f := thief.ask(peers[0], uint32(1+3*i+k), op, &q).Failure; f == nil || f.Code != root.CodeNotYours {
+			if f := thief.ask(peers[0], uint32(1+3*i+k), op, &q).Failure; f == nil || f.Code != model.CodeNotYours {
 				t.Errorf("%s, question %d: %+v", q.Op, op, f)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
@@ -76,7 +76,7 @@ func TestQueuedJobsStartByPriorityAndThenInOrderOfArrival(t *testing.T) {
 		runners := fmt.Sprintf("%s in (%s,%s)", msg.PeerLabel, s.id("third"), s.id("fourth"))
 		// The first two take both peers. All run equally long, so they end in the order of their start.
 		for i, priority := range []int{0, 0, -1, 0, 2, 0, 1, 2, 0, 3} {
-			script := ipc.Script{Name: string(rune('a' + i)), CPU: shared.Unit, Priority: priority, Selector: runners}
+			script := ipc.Script{Name: string(rune('a' + i)), CPU: model.Unit, Priority: priority, Selector: runners}
 			s.submitBatch([]string{"first", "second"}[i%2], script, batch{Sleep: 30 * time.Second})
 			time.Sleep(2 * time.Second)
 		}
@@ -187,7 +187,7 @@ func TestADeadlockOfProgramsIsReported(t *testing.T) {
 		}
 		s.allMeet()
 		for _, name := range []string{"p0", "p1", "p2"} {
-			script := ipc.Script{CPU: shared.Unit, Selector: msg.PeerLabel + "=" + s.id(name)}
+			script := ipc.Script{CPU: model.Unit, Selector: msg.PeerLabel + "=" + s.id(name)}
 			s.submitBatch(name, script, batch{Sleep: 5 * time.Second, Tasks: 1, Hold: time.Hour})
 		}
 		s.Eventually("the status warns of a deadlock", time.Minute, func() bool {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -40,7 +40,7 @@ func (s *site) agedSession(at string, left uint32, opts ...raygo.InitOption) con
 			return
 		}
 		defer arena.Close()
-		welcome.FirstSeq = shared.SeqLimit - left
+		welcome.FirstSeq = model.SeqLimit - left
 		toDriver.SendWelcome(welcome, arena)
 		go pass(toPeer, toDriver)
 		pass(toDriver, toPeer)

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (
-	job   = raygo.JobID{1}
+	job   = model.JobID{1}
 	start = time.Unix(1e9, 0)
 )
 
@@ -25,7 +25,7 @@ func steady(host string, from time.Time, seconds int, v values) *Ledger {
 		if v[RunningCPUs] > 0 {
 			s.Oldest, s.Functions = Task{Function: "f"}, map[Blame]float64{{ipc.CauseRunning, "f"}: 1}
 		}
-		l.Record(host, host, from.Add(time.Duration(i)*time.Second), map[raygo.JobID]*Sample{job: s})
+		l.Record(host, host, from.Add(time.Duration(i)*time.Second), map[model.JobID]*Sample{job: s})
 	}
 	return l
 }
@@ -70,7 +70,7 @@ func TestALongAccountIsBoundedAndCountedOnce(t *testing.T) {
 }
 
 func TestADeadlockNeedsEveryHolderToWait(t *testing.T) {
-	cpus := func(n float64) map[string]float64 { return map[string]float64{raygo.CPU: n} }
+	cpus := func(n float64) map[string]float64 { return map[string]float64{model.CPU: n} }
 	peer := func(job string, script float64, needs map[string]float64) *Holdings {
 		h := Holding{Holder: ipc.Holder{JobID: job, Holds: cpus(2)}, Script: cpus(script), Needs: needs}
 		return &Holdings{Total: cpus(2), Jobs: []Holding{h}}
@@ -94,7 +94,7 @@ func TestADeadlockNeedsEveryHolderToWait(t *testing.T) {
 
 func FuzzAnswersOfOtherPeers(f *testing.F) {
 	f.Add(ipc.Marshal(steady("far", start, 1, values{RunningCPUs: 1}).Own(job, start)))
-	f.Add(ipc.Marshal(&Holdings{Jobs: []Holding{{Needs: map[string]float64{raygo.CPU: 1}}}}))
+	f.Add(ipc.Marshal(&Holdings{Jobs: []Holding{{Needs: map[string]float64{model.CPU: 1}}}}))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var h Holdings
 		if err := ipc.Unmarshal(body, &h); err == nil {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -25,11 +25,11 @@ const (
 // Ledger has the accounts of the jobs at one peer. It is safe for concurrent use.
 type Ledger struct {
 	mu   sync.Mutex // guards all below
-	jobs map[raygo.JobID]*entry
+	jobs map[model.JobID]*entry
 	// closed lists the jobs that have ended here, oldest first.
-	closed []raygo.JobID
+	closed []model.JobID
 	// transfers counts the transfers that each job waits for now.
-	transfers map[raygo.JobID]int
+	transfers map[model.JobID]int
 	// forgotten counts the jobs that were dropped at maxClosed, and uncollected the accounts that went missing.
 	forgotten, uncollected int
 }
@@ -52,11 +52,11 @@ type accountKey struct {
 
 // NewLedger returns an empty ledger.
 func NewLedger() *Ledger {
-	return &Ledger{jobs: map[raygo.JobID]*entry{}, transfers: map[raygo.JobID]int{}}
+	return &Ledger{jobs: map[model.JobID]*entry{}, transfers: map[model.JobID]int{}}
 }
 
 // Record takes a sample of every job that is at this peer, and closes the accounts of all others.
-func (l *Ledger) Record(peer, host string, now time.Time, samples map[raygo.JobID]*Sample) {
+func (l *Ledger) Record(peer, host string, now time.Time, samples map[model.JobID]*Sample) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, s := range samples {
@@ -73,7 +73,7 @@ func (l *Ledger) Record(peer, host string, now time.Time, samples map[raygo.JobI
 		}
 		if e.closed { // It has come back, and did nothing here in between.
 			s, e.closed = &Sample{}, false
-			l.closed = slices.DeleteFunc(l.closed, func(other raygo.JobID) bool { return other == id })
+			l.closed = slices.DeleteFunc(l.closed, func(other model.JobID) bool { return other == id })
 		}
 		e.own.add(s, now.Sub(e.sampled))
 		e.sampled = now
@@ -92,7 +92,7 @@ func (l *Ledger) Record(peer, host string, now time.Time, samples map[raygo.JobI
 }
 
 // Transfer notes that a job waits for an object from another peer. Call end with the bytes that have come.
-func (l *Ledger) Transfer(id raygo.JobID, from string) (end func(bytes int64)) {
+func (l *Ledger) Transfer(id model.JobID, from string) (end func(bytes int64)) {
 	began := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,14 +112,14 @@ func (l *Ledger) Transfer(id raygo.JobID, from string) (end func(bytes int64)) {
 }
 
 // IsFetching reports whether a job waits for a transfer to this peer.
-func (l *Ledger) IsFetching(id raygo.JobID) bool {
+func (l *Ledger) IsFetching(id model.JobID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.transfers[id] > 0
 }
 
 // Own returns a copy of this peer's account of a job, which is empty if there is none.
-func (l *Ledger) Own(id raygo.JobID, now time.Time) *Account {
+func (l *Ledger) Own(id model.JobID, now time.Time) *Account {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := newAccount("", "", now)
@@ -131,7 +131,7 @@ func (l *Ledger) Own(id raygo.JobID, now time.Time) *Account {
 }
 
 // Collected keeps another peer's account of a job. a is nil if that peer did not give it.
-func (l *Ledger) Collected(id raygo.JobID, peer string, a *Account, now time.Time) {
+func (l *Ledger) Collected(id model.JobID, peer string, a *Account, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.jobs[id]
@@ -168,7 +168,7 @@ func (e *entry) keep(peer string, a *Account, now time.Time) bool {
 }
 
 // DropOthers frees the other peers' accounts of a job that has its final row.
-func (l *Ledger) DropOthers(id raygo.JobID) {
+func (l *Ledger) DropOthers(id model.JobID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.jobs[id]; e != nil && e.closed {
@@ -177,7 +177,7 @@ func (l *Ledger) DropOthers(id raygo.JobID) {
 }
 
 // Used returns the CPU and GPU seconds that a job has reserved, at all peers.
-func (l *Ledger) Used(id raygo.JobID) (cpu, gpu float64) {
+func (l *Ledger) Used(id model.JobID) (cpu, gpu float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.jobs[id]
@@ -193,7 +193,7 @@ func (l *Ledger) Used(id raygo.JobID) (cpu, gpu float64) {
 }
 
 // Breakdown says where a job's time went, or returns nil if nothing was measured.
-func (l *Ledger) Breakdown(id raygo.JobID, runs []Runs) *ipc.Breakdown {
+func (l *Ledger) Breakdown(id model.JobID, runs []Runs) *ipc.Breakdown {
 	l.mu.Lock()
 	e := l.jobs[id]
 	if e == nil {

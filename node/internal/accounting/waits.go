@@ -9,7 +9,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -223,7 +223,7 @@ func amounts(resources map[string]float64) string {
 	for _, name := range slices.Sorted(maps.Keys(resources)) {
 		switch amount := resources[name]; {
 		case amount <= 0:
-		case name == raygo.Memory:
+		case name == model.Memory:
 			parts = append(parts, humanize.IBytes(uint64(amount))+" of memory")
 		default:
 			parts = append(parts, humanize.FtoaWithDigits(amount, 4)+" "+name)

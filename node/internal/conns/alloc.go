@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
@@ -19,7 +19,7 @@ const roomRetry = time.Second
 // allocation is space in the job's shared-memory arena, in which a process writes an object. It is allocated under a
 // temporary ID, draft, because the object itself may already be here, on its way, or being written by another attempt.
 type allocation struct {
-	draft raygo.ObjectID
+	draft model.ObjectID
 	size  uint64
 }
 
@@ -47,7 +47,7 @@ func (p *Proc) alloc(b []byte) error {
 			p.allocLater(id, r, func(ctx context.Context) (objects.Extent, error) { return p.awaitRoom(ctx, id, r) })
 		case p.hasMemoryLimit() || t.Store.NeedsPages(r.draft):
 			if p.version == ipc.MaxVersion { // The SDK of a stored job does not know the frame.
-				p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeGranted, []raygo.ObjectID{id}) })
+				p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeGranted, []model.ObjectID{id}) })
 			}
 			p.allocLater(id, r, func(context.Context) (objects.Extent, error) { return x, nil })
 		default:
@@ -62,7 +62,7 @@ func (p *Proc) hasMemoryLimit() bool { return p.self != nil && p.self.HasMemoryL
 
 // allocLater gets room and its pages in a goroutine, since both may take long, and then answers the process. The loop
 // is held.
-func (p *Proc) allocLater(id raygo.ObjectID, r allocation, room func(context.Context) (objects.Extent, error)) {
+func (p *Proc) allocLater(id model.ObjectID, r allocation, room func(context.Context) (objects.Extent, error)) {
 	t := p.table
 	ctx, cancel := context.WithCancel(t.Loop.Context())
 	p.waiting[r.draft] = cancel
@@ -84,7 +84,7 @@ func (p *Proc) allocLater(id raygo.ObjectID, r allocation, room func(context.Con
 
 // awaitRoom allocates. The store gives up after a while, because the program may hold all the room and wait for this
 // very value. But a generator's item waits on until its reader has caught up with it.
-func (p *Proc) awaitRoom(ctx context.Context, id raygo.ObjectID, r allocation) (objects.Extent, error) {
+func (p *Proc) awaitRoom(ctx context.Context, id model.ObjectID, r allocation) (objects.Extent, error) {
 	t := p.table
 	for isFirst := true; ; isFirst = false {
 		next := time.Now().Add(roomRetry)
@@ -114,7 +114,7 @@ func (p *Proc) awaitRoom(ctx context.Context, id raygo.ObjectID, r allocation) (
 
 // allocated tells the process where its room is, or why it got none. The room is given back if the process has gone, or
 // already has room for that object. The loop is held.
-func (p *Proc) allocated(id raygo.ObjectID, r allocation, x objects.Extent, err error) {
+func (p *Proc) allocated(id model.ObjectID, r allocation, x objects.Extent, err error) {
 	if _, has := p.allocs[id]; err == nil && (has || p.gone) {
 		p.table.Store.Abort(r.draft)
 		err = fmt.Errorf("room to write it was given already: %w", objects.ErrExists)
@@ -133,7 +133,7 @@ func (p *Proc) allocated(id raygo.ObjectID, r allocation, x objects.Extent, err 
 
 // seal turns the room that the process has filled into the immutable object id, and returns its value for the core. It
 // takes the loop.
-func (p *Proc) seal(id raygo.ObjectID, v *ipc.Value) (msg.Value, error) {
+func (p *Proc) seal(id model.ObjectID, v *ipc.Value) (msg.Value, error) {
 	p.table.Loop.Lock()
 	r, ok := p.allocs[id]
 	delete(p.allocs, id)

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -20,7 +20,7 @@ type Parent struct {
 	Job *jobs.Job
 	// Task counts as the caller of the child's calls, so they end with an attempt of it. It is zero for a child that
 	// has outlived its task.
-	Task raygo.TaskID
+	Task model.TaskID
 	// GPUs and Accelerators are the task's devices.
 	GPUs         []string
 	Accelerators map[string][]string
@@ -49,7 +49,7 @@ func (t *Table) AcceptChild(c *net.UnixConn, parentOf func(pid int) *Parent) {
 		p.parent = parentOf(pid)
 	}
 	if p.parent == nil {
-		p.turnAway(raygo.Fail(raygo.CodeRefused, "this socket is only for the processes that its job has started"))
+		p.turnAway(model.Fail(model.CodeRefused, "this socket is only for the processes that its job has started"))
 		return
 	}
 	p.socket = c.LocalAddr().String()
@@ -65,15 +65,15 @@ func (p *Proc) admitChild(program *os.File) (err error) {
 	switch {
 	case h.Role == ipc.RoleCommand:
 	case h.Role != ipc.RoleDriver:
-		return raygo.Fail(raygo.CodeRefused, "a process of role %q may not connect here", h.Role)
+		return model.Fail(model.CodeRefused, "a process of role %q may not connect here", h.Role)
 	case h.Attach != "" && h.Attach != own.ID.String():
-		return raygo.Fail(raygo.CodeRefused, "this program has a job of its own, and cannot attach to another")
+		return model.Fail(model.CodeRefused, "this program has a job of its own, and cannot attach to another")
 	case h.Script == nil && hasCodeOf(own, h):
 		return p.joinParentsJob()
 	case h.Python == nil && p.parent.actsAsUser():
 		// Another Go program needs a job of its own. The peer must read no path that an isolated process names.
 		if h.WorkingDir != nil {
-			return raygo.Fail(raygo.CodeRefused, "%s cannot begin a job with a working directory from inside job %s: "+
+			return model.Fail(model.CodeRefused, "%s cannot begin a job with a working directory from inside job %s: "+
 				"submit that program itself", h.Program, own.ID)
 		}
 		h.Attach, h.Binaries = "", nil
@@ -83,7 +83,7 @@ func (p *Proc) admitChild(program *os.File) (err error) {
 		j.BelongsTo, j.ByKey, j.FormerUser, j.Isolation = own.BelongsTo, own.ByKey, own.FormerUser, own.Isolation
 		j.Login = own.Login
 	default:
-		return raygo.Fail(raygo.CodeRefused, "job %s does not have the code of %s, and cannot begin a job for it: "+
+		return model.Fail(model.CodeRefused, "job %s does not have the code of %s, and cannot begin a job for it: "+
 			"submit that program itself", own.ID, h.Program)
 	}
 	p.table.Loop.Turn(func() { err = p.enter(j) })

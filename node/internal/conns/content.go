@@ -5,7 +5,7 @@ import (
 	"hash/maphash"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -25,7 +25,7 @@ var (
 // content is an encoded value above msg.SmallLimit. It is in inFrame, or else in the store as id.
 type content struct {
 	inFrame []byte
-	id      raygo.ObjectID
+	id      model.ObjectID
 	format  ipc.Format
 	size    uint64
 	// hasRefs says that its object counts refs inside it.
@@ -54,7 +54,7 @@ func (t *Table) fingerprintOf(c *content) fingerprint {
 }
 
 // isEqual compares a value with an object of the same size. It reports false if either cannot be read.
-func (t *Table) isEqual(c *content, other raygo.ObjectID) bool {
+func (t *Table) isEqual(c *content, other model.ObjectID) bool {
 	buffers := compareBuffers.Get().(*[2][compareStep]byte)
 	defer compareBuffers.Put(buffers)
 	for at := uint64(0); at < c.size; at += compareStep {
@@ -73,7 +73,7 @@ func (t *Table) isEqual(c *content, other raygo.ObjectID) bool {
 }
 
 // readAt fills b from a stored object, and reports whether it could.
-func (t *Table) readAt(id raygo.ObjectID, offset uint64, b []byte) bool {
+func (t *Table) readAt(id model.ObjectID, offset uint64, b []byte) bool {
 	n, err := t.Store.Read(t.Loop.Context(), id, int64(offset), b)
 	return err == nil && n == len(b)
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -109,7 +109,7 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	if o := p.actorClasses[s.Class]; o != nil && p.beyondJob(s, o) {
 		return nil, nil
 	}
-	var held []raygo.ObjectID
+	var held []model.ObjectID
 	if staysInJob && !p.keeps[s.Class] {
 		held = append(p.useOriginals(&s.Args), p.storeArguments(&s.Args, cl)...)
 	}
@@ -121,7 +121,7 @@ func (p *Proc) decodeSubmit(b []byte) (msg.Event, error) {
 	}
 	if _, onDisk := ipc.CutMemoCall(s.Args.List); p.keeps[s.Class] && onDisk == nil {
 		p.batch.events = append(p.batch.events, ev)
-		return &msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
+		return &msg.Borrow{Proc: p.id, Objects: []model.ObjectID{s.Task.Object(0)}, ForJob: true}, nil
 	}
 	return ev, nil
 }
@@ -199,11 +199,11 @@ func (p *Proc) decodeYield(b []byte) (msg.Event, error) {
 }
 
 // outcome converts one result of a worker's task for the core.
-func (p *Proc) outcome(task raygo.TaskID, o *ipc.Outcome, stores bool) (msg.Outcome, error) {
+func (p *Proc) outcome(task model.TaskID, o *ipc.Outcome, stores bool) (msg.Outcome, error) {
 	if o.Value.Kind == ipc.ValueFailed {
 		o.Value.Bytes = p.self.Explain(o.Value.Code, o.Value.Bytes)
 	}
-	v, err := p.take(task.Object(o.Index), &o.Value, stores && o.Index < raygo.MaxYields)
+	v, err := p.take(task.Object(o.Index), &o.Value, stores && o.Index < model.MaxYields)
 	return msg.Outcome{Index: o.Index, Value: v, Nested: p.counted(o.Nested)}, err
 }
 
@@ -236,7 +236,7 @@ func (p *Proc) decodeArgument(b []byte) error {
 }
 
 // take copies a value out of a frame; a stored one is sealed. With stores, a medium one goes into the store.
-func (p *Proc) take(id raygo.ObjectID, v *ipc.Value, stores bool) (msg.Value, error) {
+func (p *Proc) take(id model.ObjectID, v *ipc.Value, stores bool) (msg.Value, error) {
 	if stores && isMediumValue(v) {
 		if stored, ok := p.store(id, v.Format, v.Bytes); ok {
 			return stored, nil
@@ -350,7 +350,7 @@ func (p *Proc) defineClass(b []byte) error {
 	}
 	if !def.Options.InRange() {
 		return p.bad("%.100s requests a negative amount, or a number of results outside 0 to %d",
-			def.Function, raygo.MaxReturns)
+			def.Function, model.MaxReturns)
 	}
 	jobs.NoteDevices(&def.Options)
 	p.forgetClass(local)
@@ -402,7 +402,7 @@ func (p *Proc) contextOver(b []byte) (msg.Event, error) {
 	if err := ipc.Unmarshal(b, &m); err != nil {
 		return nil, err
 	}
-	if m.Why == nil || m.Why.Code != raygo.CodeCancelled || len(m.Calls)%2 != 0 {
+	if m.Why == nil || m.Why.Code != model.CodeCancelled || len(m.Calls)%2 != 0 {
 		return nil, p.bad("the end of a context without a reason, or with half a range of calls")
 	}
 	if n := len(ipc.Marshal(m.Why)); n > ipc.MaxWhy {
@@ -410,7 +410,7 @@ func (p *Proc) contextOver(b []byte) (msg.Event, error) {
 	}
 	ev := &msg.Cancel{Proc: p.id, Why: m.Why}
 	if m.Proc != 0 {
-		ev.Task = raygo.NewTaskID(p.job.ID, m.Proc, 0)
+		ev.Task = model.NewTaskID(p.job.ID, m.Proc, 0)
 	}
 	for i := 0; i < len(m.Calls); i += 2 {
 		ev.Calls = append(ev.Calls, msg.Span{From: m.Calls[i], To: m.Calls[i+1]})
@@ -432,7 +432,7 @@ func (p *Proc) decodeContinue(b []byte) (msg.Event, error) {
 
 // mayGive reports whether the process may use an ID for a call or a put. It may use IDs made from its own process ID,
 // or from its visitor's, and any while it resends what earlier connections had sent.
-func (p *Proc) mayGive(id raygo.TaskID) bool { return p.gave(id) || p.resends }
+func (p *Proc) mayGive(id model.TaskID) bool { return p.gave(id) || p.resends }
 
 // farewell keeps a driver's Goodbye, which says how its job ends once the connection closes.
 func (p *Proc) farewell(b []byte) error {

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -17,7 +17,7 @@ import (
 func (p *Proc) answerDialer(question uint32, ends string) {
 	a := &ipc.Answer{}
 	if err := p.checkDialer(ends); err != nil {
-		a.Failure = raygo.Fail(raygo.CodeRefused, "%v", err)
+		a.Failure = model.Fail(model.CodeRefused, "%v", err)
 	}
 	p.answer(question, a)
 }

@@ -3,7 +3,7 @@ package conns
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/plaintext"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -71,11 +71,11 @@ func (p *Proc) tellUnshown() {
 }
 
 // Dismiss tells the process that its job is over at this peer.
-func (p *Proc) Dismiss(why *raygo.Failure) {
+func (p *Proc) Dismiss(why *model.Failure) {
 	p.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
 }
 
 // ForgetObjects drops the process's pins and drafts, which go with the arena of its job.
 func (p *Proc) ForgetObjects() {
-	p.pins, p.allocs = map[raygo.ObjectID]int{}, map[raygo.ObjectID]allocation{}
+	p.pins, p.allocs = map[model.ObjectID]int{}, map[model.ObjectID]allocation{}
 }

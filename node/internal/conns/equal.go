@@ -3,7 +3,7 @@ package conns
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -34,15 +34,15 @@ const (
 type equalValues struct {
 	originals map[fingerprint]*original
 	// puts has the stored values that the process has put and not released.
-	puts map[raygo.ObjectID]*put
+	puts map[model.ObjectID]*put
 	// announced is the object that the last Argument frame has named.
-	announced raygo.ObjectID
+	announced model.ObjectID
 }
 
 // original is the latest value with some fingerprint.
 type original struct {
 	// id is zero if the value was not stored.
-	id raygo.ObjectID
+	id model.ObjectID
 
 	lastUse time.Time
 	holdFor time.Duration
@@ -56,7 +56,7 @@ type original struct {
 type put struct {
 	content
 	// equals is the object that calls get for it, which may be itself. It is zero until a call has it.
-	equals raygo.ObjectID
+	equals model.ObjectID
 	// replaced says that the core has never heard of it. The process holds equals in its place.
 	replaced bool
 }
@@ -105,7 +105,7 @@ func (p *Proc) recordPut(ev *msg.Put) *put {
 }
 
 // forgetPuts drops the records of released puts. It changes replaced ones in ids to what the process holds.
-func (p *Proc) forgetPuts(ids []raygo.ObjectID) {
+func (p *Proc) forgetPuts(ids []model.ObjectID) {
 	for i, id := range ids {
 		record := p.equal.puts[id]
 		if record == nil {
@@ -120,7 +120,7 @@ func (p *Proc) forgetPuts(ids []raygo.ObjectID) {
 
 // useReplacements rewrites the arguments of a call that takePut has replaced.
 func (p *Proc) useReplacements(args *ipc.Args) {
-	p.rewritePuts(args, func(record *put) raygo.ObjectID {
+	p.rewritePuts(args, func(record *put) model.ObjectID {
 		if record.replaced {
 			return record.equals
 		}
@@ -130,8 +130,8 @@ func (p *Proc) useReplacements(args *ipc.Args) {
 
 // useOriginals rewrites the arguments of a call that are puts of a known value. The process can name those
 // puts in other ways, so they stay objects of their own. The caller must release the result after the call.
-func (p *Proc) useOriginals(args *ipc.Args) (borrowed []raygo.ObjectID) {
-	p.rewritePuts(args, func(record *put) raygo.ObjectID {
+func (p *Proc) useOriginals(args *ipc.Args) (borrowed []model.ObjectID) {
+	p.rewritePuts(args, func(record *put) model.ObjectID {
 		switch {
 		case record.equals == record.id:
 		case !record.equals.IsZero() && p.borrow(record.equals):
@@ -153,7 +153,7 @@ func (p *Proc) useOriginals(args *ipc.Args) (borrowed []raygo.ObjectID) {
 }
 
 // rewritePuts replaces each argument of a call that is a recorded put.
-func (p *Proc) rewritePuts(args *ipc.Args, choose func(*put) raygo.ObjectID) {
+func (p *Proc) rewritePuts(args *ipc.Args, choose func(*put) model.ObjectID) {
 	if len(p.equal.puts) == 0 {
 		return
 	}
@@ -208,7 +208,7 @@ func (p *Proc) lookUp(c *content) (*original, finding) {
 			found = foundTrace
 		}
 		t.endHold(o.id)
-		t.Loop.Step(&msg.Release{Proc: p.id, Objects: []raygo.ObjectID{o.id}})
+		t.Loop.Step(&msg.Release{Proc: p.id, Objects: []model.ObjectID{o.id}})
 	})
 	return o, found
 }
@@ -223,13 +223,13 @@ func (p *Proc) makeOriginal(o *original, c *content, found finding) {
 }
 
 // borrow takes a hold on an original for the process. It reports false if that may have been freed.
-func (p *Proc) borrow(id raygo.ObjectID) (exists bool) {
+func (p *Proc) borrow(id model.ObjectID) (exists bool) {
 	t := p.table
 	p.stepEarlier()
 	t.Loop.Turn(func() {
 		exists = p.equal.puts[id] != nil || t.holds[id] != nil || t.Loop.Core().CanBorrow(id)
 		if exists {
-			t.Loop.Step(&msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{id}})
+			t.Loop.Step(&msg.Borrow{Proc: p.id, Objects: []model.ObjectID{id}})
 		}
 	})
 	return exists

@@ -4,26 +4,26 @@ import (
 	"context"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // groupBeyondJob does for a request about a placement group what beyondJob does for actors.
-func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
-	var group raygo.TaskID
+func (p *Proc) groupBeyondJob(s *ipc.Submit, o *model.Options) (answered bool) {
+	var group model.TaskID
 	if len(s.Args.List) == 1 {
 		copy(group[:], s.Args.List[0].Bytes)
 	}
 	foreign := !group.IsZero() && group.Job() != p.job.ID
 	switch r := o.Request; {
-	case r.Op == raygo.OpCreateGroup && r.Name != "" && r.Namespace != "":
+	case r.Op == model.OpCreateGroup && r.Name != "" && r.Namespace != "":
 		return p.park(s, o, p.claim)
-	case r.Op == raygo.OpFindGroup && (foreign || group.IsZero() && r.Namespace != ""):
-		return p.park(s, o, func(ctx context.Context, task raygo.TaskID, o *raygo.Options) bool {
+	case r.Op == model.OpFindGroup && (foreign || group.IsZero() && r.Namespace != ""):
+		return p.park(s, o, func(ctx context.Context, task model.TaskID, o *model.Options) bool {
 			return p.findGroup(ctx, task, o, group)
 		})
-	case r.Op == raygo.OpRemoveGroup && foreign:
+	case r.Op == model.OpRemoveGroup && foreign:
 		return p.removeGroup(s.Task, o, group)
 	}
 	return false
@@ -31,7 +31,7 @@ func (p *Proc) groupBeyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 
 // findGroup looks up a placement group by ID, or by name if group is zero. It answers the call and reports true, unless
 // the group may belong to the process's own job: see find.
-func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
+func (p *Proc) findGroup(ctx context.Context, task model.TaskID, o *model.Options, group model.TaskID) (answered bool) {
 	t := p.table
 	var found *msg.NameHolder
 	var err error
@@ -44,7 +44,7 @@ func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Option
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	case found == nil && !group.IsZero():
-		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeGroupRemoved, "there is no such placement group")))
+		p.answerCall(task, o, msg.Fail(model.Fail(model.CodeGroupRemoved, "there is no such placement group")))
 	case found == nil || found.ID.Job() == p.job.ID:
 		return false
 	default:
@@ -55,10 +55,10 @@ func (p *Proc) findGroup(ctx context.Context, task raygo.TaskID, o *raygo.Option
 
 // removeGroup removes a group of another job. Unless that fails, the request goes on to the process's own
 // job, whose tasks in the group then fail at once.
-func (p *Proc) removeGroup(task raygo.TaskID, o *raygo.Options, group raygo.TaskID) (answered bool) {
+func (p *Proc) removeGroup(task model.TaskID, o *model.Options, group model.TaskID) (answered bool) {
 	t := p.table
 	p.stepEarlier()
-	err := t.Names.End(t.Loop.Context(), p.job, group, raygo.OpRemoveGroup)
+	err := t.Names.End(t.Loop.Context(), p.job, group, model.OpRemoveGroup)
 	if err != nil {
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
 	}

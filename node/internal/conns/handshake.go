@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sched/msg"
@@ -28,7 +28,7 @@ func (t *Table) Accept(c *net.UnixConn) {
 	conn := ipc.NewConn(c, 0)
 	if err := closedToWorkers(conn); err != nil {
 		t.Logger.Warn("refused a program", "err", err)
-		t.NewProc(conn).turnAway(raygo.Fail(raygo.CodeRefused, "%v", err))
+		t.NewProc(conn).turnAway(model.Fail(model.CodeRefused, "%v", err))
 		return
 	}
 	t.Serve(conn)
@@ -36,7 +36,7 @@ func (t *Table) Accept(c *net.UnixConn) {
 
 // turnAway refuses a process whatever its Hello says. It still reads that, or the process could see
 // a broken pipe in place of the reason.
-func (p *Proc) turnAway(why *raygo.Failure) {
+func (p *Proc) turnAway(why *model.Failure) {
 	program, _ := p.greet()
 	_ = program.Close()
 	p.hangUp(why)
@@ -132,7 +132,7 @@ func (p *Proc) admit(program *os.File) error {
 		return err
 	}
 	if uid != os.Getuid() && os.Getuid() != 0 && uid != 0 {
-		return raygo.Fail(raygo.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
+		return model.Fail(model.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
 	}
 	p.pid = pid
 	if p.version != ipc.MaxVersion && p.hello.Attach == "" { // An earlier release may only go on with its stored jobs.
@@ -144,7 +144,7 @@ func (p *Proc) admit(program *os.File) error {
 		return err
 	case ipc.RoleDriver:
 		if t.Self.Reads {
-			return raygo.Fail(raygo.CodeRefused, "this machine has the role read: it cannot run programs; get a new "+
+			return model.Fail(model.CodeRefused, "this machine has the role read: it cannot run programs; get a new "+
 				"invite with 'raygo cluster invite --role client', on a peer that has the cluster key")
 		}
 		j, err := p.findJob(program, uid)
@@ -154,7 +154,7 @@ func (p *Proc) admit(program *os.File) error {
 		t.Loop.Turn(func() { err = p.enter(j) })
 		return err
 	}
-	return raygo.Fail(raygo.CodeRefused, "a process of role %q may not connect here", p.hello.Role)
+	return model.Fail(model.CodeRefused, "a process of role %q may not connect here", p.hello.Role)
 }
 
 // findJob makes a new job for a driver that runs as the user uid, or finds the one it attaches to.
@@ -195,7 +195,7 @@ func (p *Proc) enter(j *jobs.Job) error {
 }
 
 // EnterWorker registers the process as a worker of j, and welcomes it. The loop is held.
-func (p *Proc) EnterWorker(w Worker, id msg.WorkerID, pid int, j *jobs.Job) (raygo.ProcID, error) {
+func (p *Proc) EnterWorker(w Worker, id msg.WorkerID, pid int, j *jobs.Job) (model.ProcID, error) {
 	p.self, p.worker, p.pid, p.job = w, id, pid, j
 	p.register()
 	return p.id, p.welcome()
@@ -205,19 +205,19 @@ func (p *Proc) EnterWorker(w Worker, id msg.WorkerID, pid int, j *jobs.Job) (ray
 func (p *Proc) register() {
 	t := p.table
 	t.nextProc++
-	p.id = raygo.ProcID(uint64(t.Tag)<<32 | uint64(t.nextProc))
+	p.id = model.ProcID(uint64(t.Tag)<<32 | uint64(t.nextProc))
 	t.procs[p.id] = p
 }
 
 // barred returns why no process may attach now, or nil. j is nil for a command. The loop is held.
-func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
+func (p *Proc) barred(j *jobs.Job) *model.Failure {
 	// A drain waits for the parent of a child, and for the task whose call a guest carries.
 	isNewWork := j != nil && !p.joined && p.guest == nil
 	if p.table.Loop.Stopped() || (p.table.Loop.Draining() && isNewWork) {
-		return raygo.Fail(raygo.CodePeerDied, "the peer is stopping or draining, and takes no new programs")
+		return model.Fail(model.CodePeerDied, "the peer is stopping or draining, and takes no new programs")
 	}
 	if len(p.table.procs) >= maxConns {
-		return raygo.Fail(raygo.CodeQueueFull, "%d programs are attached to this peer, its limit", maxConns)
+		return model.Fail(model.CodeQueueFull, "%d programs are attached to this peer, its limit", maxConns)
 	}
 	return nil
 }
@@ -227,7 +227,7 @@ func (p *Proc) barred(j *jobs.Job) *raygo.Failure {
 func (p *Proc) welcome() error {
 	t := p.table
 	w := &ipc.Welcome{
-		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: raygo.InlineLimit, FirstSeq: 1,
+		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: model.InlineLimit, FirstSeq: 1,
 		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true, Digests: true, MemoNotes: true,
 		PacesStreams: true,
 		Accelerators: map[string][]string{},

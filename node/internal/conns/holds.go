@@ -3,7 +3,7 @@ package conns
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,7 +20,7 @@ type hold struct {
 }
 
 // beginHold keeps an object that the process holds now for a while.
-func (p *Proc) beginHold(id raygo.ObjectID, size uint64, d time.Duration) {
+func (p *Proc) beginHold(id model.ObjectID, size uint64, d time.Duration) {
 	t := p.table
 	p.stepEarlier()
 	t.Loop.Turn(func() {
@@ -31,12 +31,12 @@ func (p *Proc) beginHold(id raygo.ObjectID, size uint64, d time.Duration) {
 		expire := func() { t.Loop.Turn(func() { t.endHold(id) }) }
 		t.holds[id] = &hold{proc: p, size: size, timer: time.AfterFunc(d, expire)}
 		t.heldBytes += size
-		t.Loop.Step(&msg.Borrow{Proc: p.id, Objects: []raygo.ObjectID{id}})
+		t.Loop.Step(&msg.Borrow{Proc: p.id, Objects: []model.ObjectID{id}})
 	})
 }
 
 // extendHold lets the hold on an object, if there is one, last for d from now.
-func (t *Table) extendHold(id raygo.ObjectID, d time.Duration) {
+func (t *Table) extendHold(id model.ObjectID, d time.Duration) {
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
 	if h := t.holds[id]; h != nil {
@@ -45,7 +45,7 @@ func (t *Table) extendHold(id raygo.ObjectID, d time.Duration) {
 }
 
 // endHold ends the hold on an object, if there is one. It must be called inside a turn.
-func (t *Table) endHold(id raygo.ObjectID) {
+func (t *Table) endHold(id model.ObjectID) {
 	h := t.holds[id]
 	if h == nil {
 		return
@@ -53,7 +53,7 @@ func (t *Table) endHold(id raygo.ObjectID) {
 	h.timer.Stop()
 	delete(t.holds, id)
 	t.heldBytes -= h.size
-	t.Loop.Step(&msg.Release{Proc: h.proc.id, Objects: []raygo.ObjectID{id}})
+	t.Loop.Step(&msg.Release{Proc: h.proc.id, Objects: []model.ObjectID{id}})
 }
 
 // endHolds ends the chosen holds. It must be called inside a turn.

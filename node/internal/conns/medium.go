@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -22,7 +22,7 @@ const (
 	maxCounted = 1024
 	// roomWait is how long a medium value waits for the store to spill others. Then it goes through the owner.
 	roomWait = time.Second
-	// argumentIDs is how many sequence numbers, from raygo.SeqLimit on, name stored arguments. Proxies take
+	// argumentIDs is how many sequence numbers, from model.SeqLimit on, name stored arguments. Proxies take
 	// theirs from the other end.
 	argumentIDs = 1 << 27
 )
@@ -44,7 +44,7 @@ func isMediumValue(v *ipc.Value) bool { return v.Kind == ipc.ValueInline && isMe
 func (p *Proc) isDriver() bool { return p.worker == 0 && !p.joined }
 
 // storesResults reports whether the medium values among a task's outcomes are to be stored.
-func (p *Proc) storesResults(task raygo.TaskID, outcomes ...ipc.Outcome) bool {
+func (p *Proc) storesResults(task model.TaskID, outcomes ...ipc.Outcome) bool {
 	size := 0
 	for i := range outcomes {
 		if v := &outcomes[i].Value; isMediumValue(v) {
@@ -80,7 +80,7 @@ func (p *Proc) storesPut(v *ipc.Value) bool {
 
 // storeArguments turns the medium arguments of a call into refs to stored values, as a process does with large
 // ones. It returns their IDs, which the caller must release after the call. The refs inside stay with the call.
-func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []raygo.ObjectID) {
+func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []model.ObjectID) {
 	if len(args.Raw) <= msg.SmallLimit || p.copies {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []raygo.Ob
 			continue
 		}
 		if id, ok := p.objectOf(arg, all); ok {
-			*arg = ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{id}}
+			*arg = ipc.Arg{Kind: ipc.ArgRef, Refs: []model.ObjectID{id}}
 			ids = append(ids, id)
 		}
 	}
@@ -106,7 +106,7 @@ func (p *Proc) storeArguments(args *ipc.Args, class msg.ClassID) (ids []raygo.Ob
 
 // objectOf returns an object with the bytes of a medium argument, held by the process. A value that is seen
 // for the first time gets one only with storesAll.
-func (p *Proc) objectOf(arg *ipc.Arg, storesAll bool) (id raygo.ObjectID, ok bool) {
+func (p *Proc) objectOf(arg *ipc.Arg, storesAll bool) (id model.ObjectID, ok bool) {
 	c := content{inFrame: arg.Bytes, format: arg.Format, size: uint64(len(arg.Bytes))}
 	o, found := p.lookUp(&c)
 	if found == foundEqual {
@@ -115,7 +115,7 @@ func (p *Proc) objectOf(arg *ipc.Arg, storesAll bool) (id raygo.ObjectID, ok boo
 	if found == foundNothing && !storesAll {
 		return id, false
 	}
-	c.id = raygo.NewTaskID(p.job.ID, p.id, raygo.SeqLimit+p.medium.arguments%argumentIDs).Object(0)
+	c.id = model.NewTaskID(p.job.ID, p.id, model.SeqLimit+p.medium.arguments%argumentIDs).Object(0)
 	p.medium.arguments++
 	v, ok := p.store(c.id, arg.Format, arg.Bytes)
 	if ok {
@@ -131,7 +131,7 @@ func (p *Proc) storesArguments(args *ipc.Args, class msg.ClassID) (all, repeated
 	for i := range args.List {
 		refs += len(args.List[i].Refs)
 	}
-	if refs > raygo.MaxArgs || !slices.ContainsFunc(args.List, func(a ipc.Arg) bool { return isMedium(a.Bytes) }) {
+	if refs > model.MaxArgs || !slices.ContainsFunc(args.List, func(a ipc.Arg) bool { return isMedium(a.Bytes) }) {
 		return false, false
 	}
 	p.table.Loop.Lock()
@@ -141,7 +141,7 @@ func (p *Proc) storesArguments(args *ipc.Args, class msg.ClassID) (all, repeated
 }
 
 // store makes an object of bytes from a frame. It reports false if the store does not take them.
-func (p *Proc) store(id raygo.ObjectID, format ipc.Format, b []byte) (v msg.Value, ok bool) {
+func (p *Proc) store(id model.ObjectID, format ipc.Format, b []byte) (v msg.Value, ok bool) {
 	s := p.table.Store
 	draft := s.Draft(id.Job())
 	p.medium.storeFull = !p.findRoom(draft, uint64(len(b)))
@@ -161,7 +161,7 @@ func (p *Proc) store(id raygo.ObjectID, format ipc.Format, b []byte) (v msg.Valu
 }
 
 // findRoom allocates a draft, and reports whether it could.
-func (p *Proc) findRoom(draft raygo.ObjectID, size uint64) bool {
+func (p *Proc) findRoom(draft model.ObjectID, size uint64) bool {
 	if _, ok := p.table.Store.TryAlloc(draft, size); ok || p.medium.storeFull {
 		return ok
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -19,24 +19,24 @@ const maxAnswer = 8 << 20
 
 // beyondJob handles a Submit about an actor or a placement group if it concerns other jobs. It reports whether it has
 // taken the call over. Otherwise the Submit, which it may have changed, goes to the job's owner.
-func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
-	var actor raygo.TaskID
-	if nested := s.Args.Nested; len(nested) > 0 && nested[0].Index() == raygo.HandleIndex {
+func (p *Proc) beyondJob(s *ipc.Submit, o *model.Options) (answered bool) {
+	var actor model.TaskID
+	if nested := s.Args.Nested; len(nested) > 0 && nested[0].Index() == model.HandleIndex {
 		actor = nested[0].Task()
 	}
 	foreign := !actor.IsZero() && actor.Job() != p.job.ID
-	r := cmp.Or(o.Request, &raygo.Request{})
+	r := cmp.Or(o.Request, &model.Request{})
 	switch {
 	case o.Method != nil && foreign:
 		s.Args.Nested = append(s.Args.Nested, s.Args.Nested[0]) // the call still holds the actor itself
-		s.Args.Nested[0] = p.proxyOf(actor).Object(raygo.HandleIndex)
+		s.Args.Nested[0] = p.proxyOf(actor).Object(model.HandleIndex)
 	case o.Actor != nil && o.Actor.Name != "" && o.Actor.Namespace != "":
 		return p.park(s, o, p.claim)
-	case r.Op == raygo.OpFindActor && r.Namespace != "":
+	case r.Op == model.OpFindActor && r.Namespace != "":
 		return p.park(s, o, p.find)
-	case r.Op == raygo.OpNamedActors:
+	case r.Op == model.OpNamedActors:
 		return p.park(s, o, p.list)
-	case (r.Op == raygo.OpKillActor || r.Op == raygo.OpRestartActor) && foreign:
+	case (r.Op == model.OpKillActor || r.Op == model.OpRestartActor) && foreign:
 		p.answerCall(s.Task, o, p.kill(actor, r.Op))
 		return true
 	case o.Request != nil:
@@ -46,14 +46,14 @@ func (p *Proc) beyondJob(s *ipc.Submit, o *raygo.Options) (answered bool) {
 }
 
 // nameIn returns the name that the options of a new actor or of a request are about.
-func (p *Proc) nameIn(o *raygo.Options) msg.Key {
+func (p *Proc) nameIn(o *model.Options) msg.Key {
 	k := msg.Key{Kind: msg.ActorKey, User: p.job.User()}
 	if o.Actor != nil {
 		k.Namespace, k.Name = o.Actor.Namespace, o.Actor.Name
 		return k
 	}
 	k.Namespace, k.Name = o.Request.Namespace, o.Request.Name
-	if o.Request.Op != raygo.OpFindActor {
+	if o.Request.Op != model.OpFindActor {
 		k.Kind = msg.GroupKey
 	}
 	return k
@@ -61,7 +61,7 @@ func (p *Proc) nameIn(o *raygo.Options) msg.Key {
 
 // claim reserves the name of a new actor or placement group across jobs. If that succeeds it reports false, and the
 // call goes on to the job's owner. Otherwise it answers the call itself, with an error or the existing actor.
-func (p *Proc) claim(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
+func (p *Proc) claim(ctx context.Context, task model.TaskID, o *model.Options) (answered bool) {
 	t := p.table
 	k := p.nameIn(o)
 	holder, settled, err := t.Names.Claim(ctx, p.job, task, k)
@@ -74,20 +74,20 @@ func (p *Proc) claim(ctx context.Context, task raygo.TaskID, o *raygo.Options) (
 		p.claims[task.Object(0)] = settled
 		return false
 	case o.Actor == nil:
-		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
+		p.answerCall(task, o, msg.Fail(model.Fail(model.CodeNameTaken,
 			"the name %q is taken in namespace %q, by placement group %s",
 			k.Name, k.Namespace, holder.ID)))
 	case o.Actor.GetIfExists:
 		p.answerWith(task, o, holder)
 	default:
-		p.answerCall(task, o, msg.Fail(raygo.Fail(raygo.CodeNameTaken,
+		p.answerCall(task, o, msg.Fail(model.Fail(model.CodeNameTaken,
 			"the name %q is taken in namespace %q, by actor %s", k.Name, k.Namespace, holder.ID)))
 	}
 	return true
 }
 
 // claimSettled ends the reservation of a name when the job's owner has answered. The loop is held.
-func (p *Proc) claimSettled(answer raygo.ObjectID) {
+func (p *Proc) claimSettled(answer model.ObjectID) {
 	if release := p.claims[answer]; release != nil {
 		delete(p.claims, answer)
 		release()
@@ -97,7 +97,7 @@ func (p *Proc) claimSettled(answer raygo.ObjectID) {
 // find looks up an actor by name, and answers the call if another job has it. Otherwise it reports false, and the job's
 // owner answers. Only the owner knows whether an actor of its job lives: a directory that cannot reach the job frees
 // its names.
-func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
+func (p *Proc) find(ctx context.Context, task model.TaskID, o *model.Options) (answered bool) {
 	switch found, err := p.table.Names.Find(ctx, p.job, p.nameIn(o)); {
 	case err != nil:
 		p.answerCall(task, o, msg.Fail(asFailure(err)))
@@ -110,7 +110,7 @@ func (p *Proc) find(ctx context.Context, task raygo.TaskID, o *raygo.Options) (a
 }
 
 // list answers a request for the names of actors.
-func (p *Proc) list(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool) {
+func (p *Proc) list(ctx context.Context, task model.TaskID, o *model.Options) (answered bool) {
 	p.answerCall(task, o, p.listNames(ctx))
 	return true
 }
@@ -129,7 +129,7 @@ func (p *Proc) listNames(ctx context.Context) msg.Value {
 	})
 	list := ipc.AppendNamedActors(nil, slices.Compact(names))
 	if len(list) > maxAnswer {
-		return msg.Fail(raygo.Fail(raygo.CodeQueueFull,
+		return msg.Fail(model.Fail(model.CodeQueueFull,
 			"the names of %d actors do not fit one answer: use raygo list actors", len(names)))
 	}
 	return rawValue(list)
@@ -154,7 +154,7 @@ func (p *Proc) keys(ctx context.Context, r *ipc.KeyRequest) (*ipc.KeyAnswer, err
 		return t.Names.Keys(ctx, p.job.ID, p.job.User(), r)
 	}
 	if t.Self.Reads {
-		return nil, raygo.Fail(raygo.CodeRefused, "this machine has the role read: it has no keys")
+		return nil, model.Fail(model.CodeRefused, "this machine has the role read: it has no keys")
 	}
 	user := t.Self.Caller().User()
 	if p.parent != nil {
@@ -162,11 +162,11 @@ func (p *Proc) keys(ctx context.Context, r *ipc.KeyRequest) (*ipc.KeyAnswer, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandWait)
 	defer cancel()
-	return t.Names.Keys(ctx, raygo.JobID{}, user, r)
+	return t.Names.Keys(ctx, model.JobID{}, user, r)
 }
 
 // kill kills or restarts an actor of another job, as op says, and returns the result of the request.
-func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
+func (p *Proc) kill(actor model.TaskID, op model.Op) msg.Value {
 	t := p.table
 	p.stepEarlier()
 	if err := t.Names.End(t.Loop.Context(), p.job, actor, op); err != nil {
@@ -176,20 +176,20 @@ func (p *Proc) kill(actor raygo.TaskID, op raygo.Op) msg.Value {
 }
 
 func rawValue(b []byte) msg.Value {
-	return msg.Value{Kind: msg.Inline, Format: raygo.FormatRaw, Bytes: b, Size: uint64(len(b))}
+	return msg.Value{Kind: msg.Inline, Format: model.FormatRaw, Bytes: b, Size: uint64(len(b))}
 }
 
 // answerWith answers a call with an actor that was found by its name, encoded as an ipc.FoundActor.
-func (p *Proc) answerWith(task raygo.TaskID, o *raygo.Options, a *msg.NameHolder) {
+func (p *Proc) answerWith(task model.TaskID, o *model.Options, a *msg.NameHolder) {
 	if a.Unordered {
 		p.table.Loop.Turn(func() { p.proxies.noteUnordered(a.ID) })
 	}
-	p.answerCall(task, o, rawValue(slices.Concat(a.ID[:], a.Meta)), a.ID.Object(raygo.HandleIndex))
+	p.answerCall(task, o, rawValue(slices.Concat(a.ID[:], a.Meta)), a.ID.Object(model.HandleIndex))
 }
 
 // answerCall gives result 0 of a call its value, if the class has such a result. For the job's owner that is
 // a Put of the process.
-func (p *Proc) answerCall(task raygo.TaskID, o *raygo.Options, v msg.Value, nested ...raygo.ObjectID) {
+func (p *Proc) answerCall(task model.TaskID, o *model.Options, v msg.Value, nested ...model.ObjectID) {
 	if o.NumReturns == 0 {
 		return
 	}

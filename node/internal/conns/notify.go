@@ -3,7 +3,7 @@ package conns
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/objects"
@@ -28,8 +28,8 @@ func (t *Table) Notify(e *msg.Notify) {
 	}
 	away := e.Value.Kind == msg.Stored && e.Source != nil && !slices.Contains(e.Source.Holders, t.Self.ID)
 	switch {
-	case e.Wanted && e.Mode == raygo.WantLogged:
-		p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeLogged, []raygo.ObjectID{e.Object}) })
+	case e.Wanted && e.Mode == model.WantLogged:
+		p.Send(func(b []byte) []byte { return ipc.AppendIDs(b, ipc.TypeLogged, []model.ObjectID{e.Object}) })
 	case wantsValue && e.Value.Kind == msg.Stored, away && e.Wanted && e.Mode == ipc.WantLocal:
 		p.deliver(e)
 	case !wantsValue && e.Value.Kind == msg.Inline && len(e.Value.Bytes) > ipc.PushLimit:
@@ -46,7 +46,7 @@ func (t *Table) Notify(e *msg.Notify) {
 func (p *Proc) deliver(e *msg.Notify) {
 	t := p.table
 	v := e.Value
-	if x, ok := t.Store.TryPin([]raygo.ObjectID{v.Store}); ok {
+	if x, ok := t.Store.TryPin([]model.ObjectID{v.Store}); ok {
 		p.brought(e, x[0])
 		return
 	}
@@ -101,7 +101,7 @@ func (p *Proc) brought(e *msg.Notify, x objects.Extent) {
 }
 
 // ready sends the process the value of an object, or its description. The loop is held.
-func (p *Proc) ready(id raygo.ObjectID, v ipc.Value) {
+func (p *Proc) ready(id model.ObjectID, v ipc.Value) {
 	p.Send(func(b []byte) []byte { return ipc.AppendReady(b, id, &v) })
 }
 
@@ -114,7 +114,7 @@ func (p *Proc) miss(e *msg.Notify) {
 		p.deaf, p.missed = true, nil
 		delete(p.table.late, p)
 		p.table.Loop.Go(func() {
-			p.hangUp(raygo.Fail(raygo.CodeRefused, "this program does not read: more than %d answers wait for it",
+			p.hangUp(model.Fail(model.CodeRefused, "this program does not read: more than %d answers wait for it",
 				maxMissed))
 		})
 	default:
@@ -150,7 +150,7 @@ func (p *Proc) catchUp() {
 		} else if o, ok := t.Loop.Core().Object(m.id); ok && o.Value.Kind != msg.None {
 			t.Notify(&msg.Notify{Proc: p.id, Object: m.id, Value: o.Value, Wanted: m.wanted, Mode: m.mode})
 		} else if m.wanted {
-			p.ready(m.id, failedValue(raygo.Fail(raygo.CodeObjectFreed, "object %s was released", m.id)))
+			p.ready(m.id, failedValue(model.Fail(model.CodeObjectFreed, "object %s was released", m.id)))
 		}
 	}
 	if len(p.missed) == 0 && (p.unshown == 0 && p.summary == nil || p.conn.Backlog() < softBacklog/2) {
@@ -214,14 +214,14 @@ func (p *Proc) valueOf(v *msg.Value) ipc.Value {
 	return ipc.Value{Kind: ipc.ValueFailed, Code: v.Code, Bytes: ipc.Marshal(&named)}
 }
 
-func failedValue(f *raygo.Failure) ipc.Value {
+func failedValue(f *model.Failure) ipc.Value {
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
 }
 
 // StoredAt is a stored value whose bytes are pinned at x.
 func (p *Proc) StoredAt(v *msg.Value, x objects.Extent) ipc.Value {
 	if !p.hello.Overflow && x.Offset >= p.job.ArenaSize {
-		return failedValue(raygo.Fail(raygo.CodeStoreFull, "object %s does not fit the object store, and this program "+
+		return failedValue(model.Fail(model.CodeStoreFull, "object %s does not fit the object store, and this program "+
 			"cannot read it from disk: use raygo 0.4.0 or later in it, or raise --object-store-memory", v.Store))
 	}
 	return ipc.Value{Kind: ipc.ValueStored, Format: v.Format, ID: v.Store, Offset: x.Offset, Size: v.Size}

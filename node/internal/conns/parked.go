@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -30,14 +30,14 @@ type parkedCall struct {
 }
 
 // A lookup asks about a name for a call. Unless it has answered the call, that goes on to the job's owner.
-type lookup func(ctx context.Context, task raygo.TaskID, o *raygo.Options) (answered bool)
+type lookup func(ctx context.Context, task model.TaskID, o *model.Options) (answered bool)
 
 // park runs a lookup in a goroutine, and reports true. If calls must stay in order, or too many are parked, it runs the
 // lookup at once and reports whether that has answered the call. On false the caller submits the call.
-func (p *Proc) park(s *ipc.Submit, o *raygo.Options, look lookup) bool {
+func (p *Proc) park(s *ipc.Submit, o *model.Options, look lookup) bool {
 	loop := p.table.Loop
 	p.stepEarlier()
-	maps.DeleteFunc(p.parked, func(_ raygo.TaskID, c *parkedCall) bool { return c.ctx.Err() != nil })
+	maps.DeleteFunc(p.parked, func(_ model.TaskID, c *parkedCall) bool { return c.ctx.Err() != nil })
 	// The driver of a detached job sends again what follows the last call in the log, so none may overtake.
 	keepsOrder := p.job.Detached && p.worker == 0 && p.job.Script == nil
 	if keepsOrder || o.NumReturns == 0 || p.keeps[s.Class] || p.parked[s.Task] != nil || len(p.parked) >= maxParked {
@@ -49,7 +49,7 @@ func (p *Proc) park(s *ipc.Submit, o *raygo.Options, look lookup) bool {
 	c := &parkedCall{done: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(loop.Context())
 	if p.parked == nil {
-		p.parked = map[raygo.TaskID]*parkedCall{}
+		p.parked = map[model.TaskID]*parkedCall{}
 	}
 	p.parked[s.Task] = c
 	loop.Go(func() {
@@ -111,7 +111,7 @@ func (p *Proc) unparkAll() {
 }
 
 // unpark cancels the lookup of a parked call, if there is one, and waits for it to end.
-func (p *Proc) unpark(task raygo.TaskID) {
+func (p *Proc) unpark(task model.TaskID) {
 	if c := p.parked[task]; c != nil {
 		c.cancel()
 		<-c.done

@@ -7,7 +7,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -27,7 +27,7 @@ const (
 // Proc is an attached process: a driver, a worker, or a command.
 type Proc struct {
 	table *Table
-	id    raygo.ProcID
+	id    model.ProcID
 	conn  *ipc.Conn
 	pid   int
 	job   *jobs.Job
@@ -55,7 +55,7 @@ type Proc struct {
 	equal equalValues
 
 	// actorClasses has the options of the classes about actors or placement groups, whose calls may concern other jobs.
-	actorClasses map[uint32]*raygo.Options
+	actorClasses map[uint32]*model.Options
 	proxies      proxies
 	// guest is set if the process is another job's proxy that calls an actor of this job.
 	guest *guest
@@ -94,21 +94,21 @@ type Proc struct {
 	resumable bool
 
 	// parked has the calls that wait for a lookup of a name, and some that have ended. Only the reader uses it.
-	parked map[raygo.TaskID]*parkedCall
+	parked map[model.TaskID]*parkedCall
 
 	// The loop guards the rest.
 	outbox loop.Outbox
 	// pins counts, for each stored object, the pins that the process holds. A pinned object stays in place in the
 	// arena.
-	pins map[raygo.ObjectID]int
+	pins map[model.ObjectID]int
 	// allocs has the room that the process was given and has not sealed yet, by object.
-	allocs map[raygo.ObjectID]allocation
+	allocs map[model.ObjectID]allocation
 	// part is the object for which the process last asked for room.
-	part    raygo.ObjectID
-	waiting map[raygo.ObjectID]context.CancelFunc // requests for room that wait, by draft
+	part    model.ObjectID
+	waiting map[model.ObjectID]context.CancelFunc // requests for room that wait, by draft
 	missed  []missed                              // notices and answers that wait until it reads
 	// claims has a function that ends the reservation of a name, under the result of the call that has reserved it.
-	claims map[raygo.ObjectID]func()
+	claims map[model.ObjectID]func()
 	// leaving is the progress of a driver's wait until its detached job can go on without it.
 	leaving detached.Progress
 	// archive is the one that the process is sending.
@@ -123,9 +123,9 @@ type Proc struct {
 
 // missed is a notice, or an answer to a Want, that its process was too slow for.
 type missed struct {
-	id     raygo.ObjectID
+	id     model.ObjectID
 	wanted bool
-	mode   raygo.WantMode
+	mode   model.WantMode
 	note   *msg.Notify // kept whole for another peer's job, which sends it only once
 }
 
@@ -144,7 +144,7 @@ type Worker interface {
 	// DrainOutput passes on what it has written. results counts those that the core has yet to get.
 	DrainOutput(results int)
 	// Yielded shows it the inline bytes of an item, before the core gets that.
-	Yielded(task raygo.TaskID, item []byte)
+	Yielded(task model.TaskID, item []byte)
 	// Blocked notes that its task has begun to wait.
 	Blocked()
 	// NoteMemo is given what it says of the next result of a memoized call.
@@ -154,7 +154,7 @@ type Worker interface {
 	// KeepStack is given each result that is no success.
 	KeepStack(*ipc.Result)
 	// Explain returns the encoded failure of its task, with what only the peer knows of the cause.
-	Explain(code raygo.Code, failure []byte) []byte
+	Explain(code model.Code, failure []byte) []byte
 	// Probed takes its answer to a request for stacks or a debugger.
 	Probed(t ipc.Type, payload []byte) error
 }
@@ -164,10 +164,10 @@ func (t *Table) NewProc(c *ipc.Conn) *Proc {
 	p := &Proc{
 		table: t, conn: c, listing: make(chan struct{}, 1), classes: map[uint32]msg.ClassID{},
 		requests: map[uint32]bool{},
-		pins:     map[raygo.ObjectID]int{}, allocs: map[raygo.ObjectID]allocation{},
-		waiting: map[raygo.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
-		actorClasses: map[uint32]*raygo.Options{}, claims: map[raygo.ObjectID]func(){},
-		equal: equalValues{originals: map[fingerprint]*original{}, puts: map[raygo.ObjectID]*put{}},
+		pins:     map[model.ObjectID]int{}, allocs: map[model.ObjectID]allocation{},
+		waiting: map[model.ObjectID]context.CancelFunc{}, keeps: map[uint32]bool{},
+		actorClasses: map[uint32]*model.Options{}, claims: map[model.ObjectID]func(){},
+		equal: equalValues{originals: map[fingerprint]*original{}, puts: map[model.ObjectID]*put{}},
 	}
 	p.outbox.Flush = func() { _ = c.Flush() } // its reader sees the end of a broken connection
 	return p
@@ -276,7 +276,7 @@ func (p *Proc) Serve() {
 	err := p.read()
 	if !errors.Is(err, io.EOF) && errors.Is(err, ipc.ErrFrame) {
 		p.table.Logger.Warn("connection refused", "proc", p.id, "pid", p.pid, "err", err)
-		p.hangUp(raygo.Fail(raygo.CodeRefused, "%v", err))
+		p.hangUp(model.Fail(model.CodeRefused, "%v", err))
 	}
 	p.hungUp.Store(true)
 	_ = p.conn.Close()
@@ -290,7 +290,7 @@ func (p *Proc) Serve() {
 }
 
 // hangUp tells the process why, and closes.
-func (p *Proc) hangUp(f *raygo.Failure) {
+func (p *Proc) hangUp(f *model.Failure) {
 	_ = p.conn.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, f) })
 	_ = p.conn.Close()
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -18,10 +18,10 @@ const maxProxies = 256
 // process's reader uses them.
 type proxies struct {
 	// of has each proxy under the ID of the actor that it stands for.
-	of map[raygo.TaskID]*proxy
+	of map[model.TaskID]*proxy
 	// unordered has the actors whose calls need not run in order, as lookups have reported. Unlike the other fields, it
 	// is guarded by the loop.
-	unordered map[raygo.TaskID]bool
+	unordered map[model.TaskID]bool
 	// made counts the proxies that were made, and gives each its ID.
 	made uint32
 	// calls counts the calls through proxies. It is the clock by which the least recently used one is found.
@@ -29,21 +29,21 @@ type proxies struct {
 }
 
 type proxy struct {
-	id   raygo.TaskID
+	id   model.TaskID
 	used uint64 // proxies.calls at its last call
 }
 
 // noteUnordered remembers that an actor's calls need not run in order. A full set is emptied first.
-func (x *proxies) noteUnordered(actor raygo.TaskID) {
+func (x *proxies) noteUnordered(actor model.TaskID) {
 	if x.unordered == nil || len(x.unordered) >= maxProxies {
-		x.unordered = map[raygo.TaskID]bool{}
+		x.unordered = map[model.TaskID]bool{}
 	}
 	x.unordered[actor] = true
 }
 
 // proxyOf returns the ID of the process's proxy for an actor. On the first call it submits the proxy's creation in the
 // process's name.
-func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
+func (p *Proc) proxyOf(actor model.TaskID) model.TaskID {
 	x := &p.proxies
 	x.calls++
 	if have := x.of[actor]; have != nil {
@@ -51,15 +51,15 @@ func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 		return have.id
 	}
 	if x.of == nil {
-		x.of = map[raygo.TaskID]*proxy{}
+		x.of = map[model.TaskID]*proxy{}
 	}
-	id := raygo.NewTaskID(p.job.ID, p.id, math.MaxUint32-x.made%(1<<32-raygo.SeqLimit))
+	id := model.NewTaskID(p.job.ID, p.id, math.MaxUint32-x.made%(1<<32-model.SeqLimit))
 	x.made++
 	loop := p.table.Loop
 	p.stepEarlier()
 	loop.Turn(func() {
 		if len(x.of) >= maxProxies {
-			loop.Step(&msg.Release{Proc: p.id, Objects: []raygo.ObjectID{x.evict().Object(raygo.HandleIndex)}})
+			loop.Step(&msg.Release{Proc: p.id, Objects: []model.ObjectID{x.evict().Object(model.HandleIndex)}})
 		}
 		class := p.job.InternClass(gateway.ProxyClass(actor, x.unordered[actor]))
 		loop.Step(&msg.Submit{Task: id, Class: class, Proc: p.id, Args: ipc.AppendArgs(nil, nil, nil)})
@@ -70,8 +70,8 @@ func (p *Proc) proxyOf(actor raygo.TaskID) raygo.TaskID {
 }
 
 // evict forgets the proxy that was used longest ago, and returns its ID for the caller to release.
-func (x *proxies) evict() raygo.TaskID {
-	var actor raygo.TaskID
+func (x *proxies) evict() model.TaskID {
+	var actor model.TaskID
 	oldest := &proxy{used: math.MaxUint64}
 	for id, candidate := range x.of {
 		if candidate.used < oldest.used {
@@ -95,9 +95,9 @@ func (p *Proc) tellNested(e *msg.Notify) {
 
 // counted replaces each handle of another job's actor by the object that counts its holders in this job.
 // The job has that object if a proxy keeps the actor alive for it.
-func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
+func (p *Proc) counted(ids []model.ObjectID) []model.ObjectID {
 	for i := range ids {
-		if ids[i].Index() == raygo.HandleIndex {
+		if ids[i].Index() == model.HandleIndex {
 			ids[i] = ids[i].In(p.job.ID)
 		}
 	}
@@ -105,7 +105,7 @@ func (p *Proc) counted(ids []raygo.ObjectID) []raygo.ObjectID {
 }
 
 // jobPair is an actor's job, and the job that calls it. The caller is zero if it is a peer itself.
-type jobPair struct{ job, caller raygo.JobID }
+type jobPair struct{ job, caller model.JobID }
 
 // guest describes a connection by which a proxy has attached to the job of the actor that it stands for.
 type guest struct {
@@ -113,7 +113,7 @@ type guest struct {
 	users []string // of the job that calls: its present one, and any former one
 	// visitor is the ID in whose name the proxy calls, or zero: see ipc.ProxyAttach.
 	// Only the reader writes it, and holds the loop for that.
-	visitor raygo.ProcID
+	visitor model.ProcID
 }
 
 // decodeVisit tells the core that a guest calls in the name of a visitor.
@@ -130,7 +130,7 @@ func (p *Proc) decodeVisit(b []byte) (msg.Event, error) {
 }
 
 // gave reports whether an ID is one of the process's own, or of the visitor in whose name it calls.
-func (p *Proc) gave(id raygo.TaskID) bool {
+func (p *Proc) gave(id model.TaskID) bool {
 	return p.id.Gave(id) || p.guest != nil && p.guest.visitor != 0 && p.guest.visitor.Gave(id)
 }
 
@@ -152,11 +152,11 @@ func (p *Proc) guestSees(l *ipc.Log) bool {
 }
 
 // GuestOf returns the function by which a proxy connects to its actor's job. That job must belong to one of users.
-func (t *Table) GuestOf(users ...string) gateway.Dial { return t.GuestFrom(raygo.JobID{}, users...) }
+func (t *Table) GuestOf(users ...string) gateway.Dial { return t.GuestFrom(model.JobID{}, users...) }
 
 // GuestFrom is GuestOf for a proxy of the job caller.
-func (t *Table) GuestFrom(caller raygo.JobID, users ...string) gateway.Dial {
-	return func(job raygo.JobID) *ipc.Conn {
+func (t *Table) GuestFrom(caller model.JobID, users ...string) gateway.Dial {
+	return func(job model.JobID) *ipc.Conn {
 		ours, theirs := ipc.Pipe(0)
 		p := t.NewProc(ours)
 		p.guest, p.copies = &guest{jobPair: jobPair{job, caller}, users: users}, true
@@ -174,7 +174,7 @@ func (p *Proc) admitGuest() error {
 	}
 	isOfUser := j.User() != "" && slices.Contains(p.guest.users, j.User())
 	if !isOfUser && j.ID != p.guest.caller {
-		return raygo.Fail(raygo.CodeNotYours, "it is of job %s, which belongs to %s: "+
+		return model.Fail(model.CodeNotYours, "it is of job %s, which belongs to %s: "+
 			"only that user's programs may use it", j.ID, j.BelongsTo)
 	}
 	p.hello.Attach = j.ID.String()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -33,7 +33,7 @@ func (p *Proc) query(b []byte) error {
 	if p.asking.Add(1) > maxQueries {
 		p.asking.Add(-1)
 		p.answer(id, &ipc.Answer{
-			Failure: raygo.Fail(raygo.CodeQueueFull, "%d queries are in flight on this connection, which is the limit",
+			Failure: model.Fail(model.CodeQueueFull, "%d queries are in flight on this connection, which is the limit",
 				maxQueries),
 		})
 		return nil
@@ -102,18 +102,18 @@ func (p *Proc) awaitReader(limit int) bool {
 	}
 	if !p.hungUp.Swap(true) {
 		p.table.cutOff.Inc()
-		p.hangUp(raygo.Fail(raygo.CodeRefused,
+		p.hangUp(model.Fail(model.CodeRefused,
 			"this program does not read: more than %d bytes have waited for it for %s", limit, readWait))
 	}
 	return false
 }
 
 // asFailure converts an error to the Failure that a program receives.
-func asFailure(err error) *raygo.Failure {
-	if f, ok := errors.AsType[*raygo.Failure](err); ok {
+func asFailure(err error) *model.Failure {
+	if f, ok := errors.AsType[*model.Failure](err); ok {
 		return f
 	}
-	return raygo.Fail(raygo.CodeRefused, "%v", err)
+	return model.Fail(model.CodeRefused, "%v", err)
 }
 
 // caller returns the identity that a local process asks as. A task has none, so it can read no
@@ -126,14 +126,14 @@ func (p *Proc) caller() member.Caller {
 }
 
 // taskOf returns the job of a worker, or of the task that has started a child. It is zero for any other process.
-func (p *Proc) taskOf() raygo.JobID {
+func (p *Proc) taskOf() model.JobID {
 	switch {
 	case p.parent != nil:
 		return p.parent.Job.ID
 	case p.hello.Role == ipc.RoleWorker:
 		return p.job.ID
 	}
-	return raygo.JobID{}
+	return model.JobID{}
 }
 
 // answerSafety answers ipc.QuerySafe.

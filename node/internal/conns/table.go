@@ -31,7 +31,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
@@ -81,13 +81,13 @@ type Table struct {
 	cutOff, sharedBytes, uncompared prometheus.Counter
 
 	// The loop guards the rest.
-	procs map[raygo.ProcID]*Proc
+	procs map[model.ProcID]*Proc
 	// late has the processes for which notices or a count of dropped lines wait until they read again.
 	late map[*Proc]struct{}
-	// allOutput has the guests that are shown all that a job prints: see raygo.MethodOptions.AllOutput.
+	// allOutput has the guests that are shown all that a job prints: see model.MethodOptions.AllOutput.
 	allOutput map[jobPair]*Proc
 	// holds has the repeated arguments that are kept between calls, and heldBytes is their size.
-	holds     map[raygo.ObjectID]*hold
+	holds     map[model.ObjectID]*hold
 	heldBytes uint64
 	// nextProc is the lower half of the latest process ID.
 	nextProc uint32
@@ -96,14 +96,14 @@ type Table struct {
 // New makes an empty table.
 func New(cfg Config) *Table {
 	t := &Table{
-		Config: cfg, procs: map[raygo.ProcID]*Proc{}, late: map[*Proc]struct{}{}, allOutput: map[jobPair]*Proc{},
+		Config: cfg, procs: map[model.ProcID]*Proc{}, late: map[*Proc]struct{}{}, allOutput: map[jobPair]*Proc{},
 		// Other peers' jobs outlive a restart, so process IDs must not repeat.
 		nextProc: mathrand.Uint32(),
 		cutOff: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_programs_cut_off_total",
 			Help: "Programs disconnected because they stopped reading replies.",
 		}),
-		holds: map[raygo.ObjectID]*hold{},
+		holds: map[model.ObjectID]*hold{},
 		sharedBytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_equal_argument_bytes_total",
 			Help: "Bytes of arguments that were deduplicated against an earlier object.",
@@ -147,7 +147,7 @@ func (t *Table) Stop() {
 	t.Loop.Unlock()
 	for _, p := range procs {
 		if p.worker == 0 {
-			p.hangUp(raygo.Fail(raygo.CodePeerDied, "the peer stopped"))
+			p.hangUp(model.Fail(model.CodePeerDied, "the peer stopped"))
 		}
 	}
 }

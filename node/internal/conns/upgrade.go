@@ -3,7 +3,7 @@ package conns
 import (
 	"context"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,12 +18,12 @@ func (p *Proc) answerAboutCode(ctx context.Context, question uint32, q *ipc.Quer
 }
 
 func (p *Proc) aboutCode(ctx context.Context, q *ipc.Query) (any, error) {
-	actor, err := raygo.ParseTaskID(q.ID)
+	actor, err := model.ParseTaskID(q.ID)
 	if err != nil {
 		return nil, err
 	}
 	if p.job == nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "only a process of a job can ask about an actor's code")
+		return nil, model.Fail(model.CodeRefused, "only a process of a job can ask about an actor's code")
 	}
 	dial := p.table.GuestFrom(p.job.ID, p.job.User(), p.job.FormerUser)
 	if q.Op == ipc.QueryActorBuild {
@@ -34,7 +34,7 @@ func (p *Proc) aboutCode(ctx context.Context, q *ipc.Query) (any, error) {
 		return class.Build, nil
 	}
 	if q.Upgrade == nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "the upgrade has no code")
+		return nil, model.Fail(model.CodeRefused, "the upgrade has no code")
 	}
 	secure := func(ctx context.Context, archives []string) error {
 		return p.table.Detached.AwaitArchives(ctx, actor.Job(), archives, p.table.Names.Keepers)

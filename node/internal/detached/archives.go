@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 )
 
@@ -16,7 +16,7 @@ const archivesTimeout = 30 * time.Minute
 // AwaitArchives adds archives of this peer to a job that is open here, and waits until two of the job's keepers have
 // them, or the only one in reach. keepers lists the job's owner and the peers with its log.
 func (k *Keeper) AwaitArchives(
-	ctx context.Context, id raygo.JobID, archives []string, keepers func(raygo.JobID) []string,
+	ctx context.Context, id model.JobID, archives []string, keepers func(model.JobID) []string,
 ) error {
 	if len(archives) == 0 {
 		return nil
@@ -29,7 +29,7 @@ func (k *Keeper) AwaitArchives(
 		}
 		for _, name := range archives {
 			if _, err := j.Archive(ctx, name); err != nil {
-				return raygo.Fail(raygo.CodeRefused, "add the new code to job %s: %v", id, err)
+				return model.Fail(model.CodeRefused, "add the new code to job %s: %v", id, err)
 			}
 		}
 		peers := slices.DeleteFunc(keepers(id), isAway)
@@ -40,6 +40,6 @@ func (k *Keeper) AwaitArchives(
 			return ctx.Err()
 		}
 	}
-	return raygo.Fail(raygo.CodeRefused, "the new code has not reached two peers of job %s within %s: "+
+	return model.Fail(model.CodeRefused, "the new code has not reached two peers of job %s within %s: "+
 		"see whether their disks are full, with raygo status", id, archivesTimeout)
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -75,7 +75,7 @@ func (k *Keeper) Show(peer string, q *wire.ShowAsk) (*wire.ShowAnswer, error) {
 
 // knowledgeOf says what this peer knows of a job that it does not own. An error says that the job is over. The loop is
 // held.
-func (k *Keeper) knowledgeOf(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+func (k *Keeper) knowledgeOf(id model.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
 	a := &wire.ShowAnswer{Heard: k.Jobs.Get(id) != nil}
 	logs := k.Loop.Core().Logs()
 	if i := slices.IndexFunc(logs, func(l sched.LogView) bool { return l.Job == id }); i >= 0 {
@@ -116,32 +116,32 @@ func somePeers(ids []string) string {
 }
 
 // jobOver says how a job ended. The reason may quote the driver's error, so strangers do not get it.
-func jobOver(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
+func jobOver(r *ipc.JobRow, asker member.Caller) *model.Failure {
 	how := r.State
 	if asker.MayUse(r.BelongsTo) {
 		how += ": " + cmp.Or(r.Reason, "its driver returned")
 	}
-	return raygo.Fail(raygo.CodeJobEnded, "job %s is over, %s", r.JobID, how)
+	return model.Fail(model.CodeJobEnded, "job %s is over, %s", r.JobID, how)
 }
 
 // lastSeen returns the answer about a job whose last row here says that it may go on elsewhere. That answer counts only
 // if no other peer has the job.
-func lastSeen(r *ipc.JobRow, asker member.Caller) *raygo.Failure {
+func lastSeen(r *ipc.JobRow, asker member.Caller) *model.Failure {
 	if r.State != ipc.JobUnknown {
 		return jobOver(r, asker)
 	}
-	return raygo.Fail(raygo.CodeJobEnded, "job %s is over: no peer of the cluster has its log any more", r.JobID)
+	return model.Fail(model.CodeJobEnded, "job %s is over: no peer of the cluster has its log any more", r.JobID)
 }
 
-func notDetached(id raygo.JobID) *raygo.Failure {
-	return raygo.Fail(raygo.CodeRefused, "job %s is not detached: only its own driver may use it", id)
+func notDetached(id model.JobID) *model.Failure {
+	return model.Fail(model.CodeRefused, "job %s is not detached: only its own driver may use it", id)
 }
 
 // JobToAttach finds the job that a driver attaches to, at any peer.
 func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
-	id, err := raygo.ParseJobID(h.Attach)
+	id, err := model.ParseJobID(h.Attach)
 	if err != nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+		return nil, model.Fail(model.CodeRefused, "%v", err)
 	}
 	wait := attachWait
 	if h.Waits {
@@ -152,7 +152,7 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 		return nil, err
 	}
 	if diff := registryDiff(j.Functions, h.Functions); diff != "" && !shareAName(j.Functions, h.Functions) {
-		return nil, raygo.Fail(raygo.CodeRefused, "this program is not the job's: %s", diff)
+		return nil, model.Fail(model.CodeRefused, "this program is not the job's: %s", diff)
 	}
 	return j, nil
 }
@@ -160,11 +160,11 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 // HostOfActors finds a job whose actors are to be called from this peer. It does not check that the caller
 // may use them. While some peer is silent it keeps trying, for a limited time, because that peer may be the
 // job's owner.
-func (k *Keeper) HostOfActors(id raygo.JobID) (*jobs.Job, error) {
+func (k *Keeper) HostOfActors(id model.JobID) (*jobs.Job, error) {
 	ctx, began := k.Loop.Context(), time.Now()
 	for wasSilent := false; ; {
 		j, err := k.jobHere(ctx, &wire.ShowAsk{Job: id, Actors: true}, time.Now().Add(attachWait))
-		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || ctx.Err() != nil {
+		if !remotes.FailedWith(err, model.CodeNotKnownYet) || ctx.Err() != nil {
 			return j, err
 		}
 		k.Loop.Lock()
@@ -201,7 +201,7 @@ func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) 
 				return j, nil
 			}
 		}
-		if !remotes.FailedWith(err, raygo.CodeNotKnownYet) || time.Now().After(until) {
+		if !remotes.FailedWith(err, model.CodeNotKnownYet) || time.Now().After(until) {
 			return nil, err
 		}
 		if !beat.Sleep(ctx, attachRetry) {
@@ -211,7 +211,7 @@ func (k *Keeper) jobHere(ctx context.Context, q *wire.ShowAsk, until time.Time) 
 }
 
 // usable returns a job that is open at this peer and is not leaving it, or nil.
-func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
+func (k *Keeper) usable(id model.JobID) *jobs.Job {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()
 	if j := k.Jobs.Get(id); j != nil && !j.HasLeft() {
@@ -222,7 +222,7 @@ func (k *Keeper) usable(id raygo.JobID) *jobs.Job {
 
 // search collects what the peers say about a job.
 type search struct {
-	id raygo.JobID
+	id model.JobID
 	// missing has the peers that may have the job. The value is true until the peer has answered.
 	missing map[string]bool
 	// heard says that some peer has the job or its log.
@@ -245,7 +245,7 @@ func (s *search) add(peer string, a *wire.ShowAnswer, over error) {
 		s.over = over
 	}
 	if a.Last != "" {
-		s.last = raygo.Fail(raygo.CodeJobEnded, "%s", a.Last)
+		s.last = model.Fail(model.CodeJobEnded, "%s", a.Last)
 	}
 }
 
@@ -265,7 +265,7 @@ func (s *search) verdict() error {
 	case s.over != nil: // a peer that missed the end may still have the log
 		return s.over
 	case s.why != "":
-		return jobs.NotKnownYet(s.id, s.why).For(raygo.ReasonLogWaits)
+		return jobs.NotKnownYet(s.id, s.why).For(model.ReasonLogWaits)
 	case s.heard:
 		return jobs.NotKnownYet(s.id, "its owner is unreachable")
 	case len(s.missing) > 0:
@@ -274,7 +274,7 @@ func (s *search) verdict() error {
 	case s.last != nil:
 		return s.last
 	}
-	return raygo.Fail(raygo.CodeRefused,
+	return model.Fail(model.CodeRefused,
 		"there is no job %s on this peer or on others that it knows of; see 'raygo list jobs'", s.id)
 }
 
@@ -305,9 +305,9 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 		for _, a := range answers {
 			asked[a.peer] = true
 			switch {
-			case remotes.FailedWith(a.err, raygo.CodeRefused, raygo.CodeNotYours):
+			case remotes.FailedWith(a.err, model.CodeRefused, model.CodeNotYours):
 				return a.err
-			case a.err == nil || remotes.FailedWith(a.err, raygo.CodeJobEnded):
+			case a.err == nil || remotes.FailedWith(a.err, model.CodeJobEnded):
 				s.add(a.peer, &a.ShowAnswer, a.err)
 			case k.Mesh.RoleOf(a.peer) == member.RolePeer:
 				s.expect(a.peer)
@@ -318,7 +318,7 @@ func (k *Keeper) seekJob(ctx context.Context, q *wire.ShowAsk, known *jobs.Job) 
 }
 
 // jobShown waits until a job that its owner has introduced is known here.
-func (k *Keeper) jobShown(ctx context.Context, id raygo.JobID) (*jobs.Job, error) {
+func (k *Keeper) jobShown(ctx context.Context, id model.JobID) (*jobs.Job, error) {
 	ctx, cancel := context.WithTimeout(ctx, mesh.AskWait)
 	defer cancel()
 	for {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -113,11 +113,11 @@ func (k *Keeper) leaveJobs(ctx context.Context) error {
 
 // offer hands a job to a follower that has the whole program, since this peer may be its only other
 // source. If none of them can ever run it, any will do.
-func (k *Keeper) offer(ctx context.Context, id raygo.JobID, followers []string) {
+func (k *Keeper) offer(ctx context.Context, id model.JobID, followers []string) {
 	unable := 0
 	for _, peer := range followers {
 		err := k.Jobs.AskHasCode(ctx, peer, id)
-		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
+		if remotes.FailedWith(err, model.CodeUnschedulable) {
 			unable++
 		}
 		if err == nil || unable == len(followers) || k.Simulated {
@@ -139,7 +139,7 @@ func (k *Keeper) soleForOthers(ctx context.Context) (objects int) {
 	errs := k.Mesh.AskEach(ctx, k.Mesh.Connected(), wire.OpSole, wire.Encoded(struct{}{}), mesh.AskWait, add)
 	for peer, err := range errs {
 		k.Logger.Debug("ask what only this peer has", "peer", peer, "err", err)
-		if _, refused := errors.AsType[*raygo.Failure](err); !refused {
+		if _, refused := errors.AsType[*model.Failure](err); !refused {
 			objects++
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -13,7 +13,7 @@ import (
 // IsLost reports whether a job whose end nobody lists has gone with peers that are gone for good: all other
 // peers answer, and none has the job or its log. The loop must not be held.
 func (k *Keeper) IsLost(ctx context.Context, row *ipc.JobRow) bool {
-	id, err := raygo.ParseJobID(row.JobID)
+	id, err := model.ParseJobID(row.JobID)
 	if err != nil || !k.Client && len(k.Mesh.Absent()) > 0 { // a client's memory is outdated
 		return false
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
@@ -27,9 +27,9 @@ const recoverEvery = time.Second
 
 // Run continues the jobs that wait for peers which will not come back, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
-	var before map[raygo.JobID]clearedPeers
+	var before map[model.JobID]clearedPeers
 	for beat.Sleep(ctx, recoverEvery) {
-		now := map[raygo.JobID]clearedPeers{}
+		now := map[model.JobID]clearedPeers{}
 		for _, l := range k.orphanedLogs() {
 			cleared := before[l.Job]
 			if cleared == nil && k.Mesh != nil && k.Mesh.IsLarge() {
@@ -111,7 +111,7 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, peers []string
 		order := cmp.Or(cmp.Compare(a.LastTerm, l.LastTerm), cmp.Compare(a.LastIndex, l.LastIndex),
 			cmp.Compare(a.peer, k.Self.ID))
 		switch {
-		case a.Shown || remotes.FailedWith(a.err, raygo.CodeJobEnded):
+		case a.Shown || remotes.FailedWith(a.err, model.CodeJobEnded):
 			return &msg.Recover{Job: l.Job, Outdated: true}
 		case a.err != nil:
 			verdict = nil
@@ -127,7 +127,7 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, peers []string
 
 // describeCopy answers another peer's judgeCopy or IsLost: this peer owns the job (Shown), or it votes in a
 // log of such a length (Heard), or else whatever it knows of the job. The loop is held.
-func (k *Keeper) describeCopy(id raygo.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
+func (k *Keeper) describeCopy(id model.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
 	if id == msg.DirectoryJob {
 		d := k.Loop.Core().Directory()
 		return &wire.ShowAnswer{

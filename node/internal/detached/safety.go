@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/wire"
@@ -85,7 +85,7 @@ func (l *Progress) isHopeless(a *wire.SafeAnswer, now time.Time) bool {
 
 // AwaitSafety waits a moment for the job of a process to be safe. It fails if there has been no progress
 // for too long.
-func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID, l *Progress) (*ipc.Safety, error) {
+func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc model.ProcID, l *Progress) (*ipc.Safety, error) {
 	if j == nil {
 		return &ipc.Safety{Safe: true}, nil
 	}
@@ -105,7 +105,7 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 			break
 		}
 		if !beat.Sleep(ctx, pause) { // Any other answer would have the driver ask again at once, without end.
-			return nil, raygo.Fail(raygo.CodePeerDied, "its peer is stopping, and %s", a.Lacks)
+			return nil, model.Fail(model.CodePeerDied, "its peer is stopping, and %s", a.Lacks)
 		}
 	}
 	sent, _ := j.Uploaded() // The code leaves from here, even if another peer has taken the job over.
@@ -123,7 +123,7 @@ func (k *Keeper) AwaitSafety(ctx context.Context, j *jobs.Job, proc raygo.ProcID
 		text += "; " + a.Problem
 	}
 	if l.isHopeless(a, now) {
-		return nil, raygo.Fail(raygo.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
+		return nil, model.Fail(model.CodeObjectLost, "after %s, %s", now.Sub(l.since).Round(time.Second), text)
 	}
 	return &ipc.Safety{Text: text}, nil
 }
@@ -152,7 +152,7 @@ const inFlight = 8 << 20
 
 // safety asks a job's owner which parts of what a process brought into the job still lack their copies.
 // isOwners is false if the owner did not answer.
-func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc raygo.ProcID) (a *wire.SafeAnswer, isOwners bool) {
+func (k *Keeper) safety(ctx context.Context, j *jobs.Job, proc model.ProcID) (a *wire.SafeAnswer, isOwners bool) {
 	owner := j.Owner()
 	if owner == "" {
 		return k.safetyHere(ctx, j, proc), true
@@ -177,7 +177,7 @@ func (k *Keeper) AnswerSafe(ctx context.Context, peer string, q *wire.SafeAsk) (
 }
 
 // safetyHere computes at the job's owner what the job still lacks. With process 0 it is about the whole job.
-func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc raygo.ProcID) *wire.SafeAnswer {
+func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc model.ProcID) *wire.SafeAnswer {
 	k.Loop.Lock()
 	u, owns := k.Loop.Core().Unsaved(j.ID, proc)
 	runs := !j.Detached && !j.ProgramHasEnded()
@@ -271,7 +271,7 @@ func (k *Keeper) withProgram(ctx context.Context, j *jobs.Job, peers []string) (
 				return
 			}
 			err := k.Jobs.AskHasCode(ctx, peer, j.ID)
-			answers <- err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable)
+			answers <- err == nil || remotes.FailedWith(err, model.CodeUnschedulable)
 		})
 	}
 	for range peers {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
 )
 
 // Unknown returns the answer to any ShowAsk about a job of which this peer knows nothing, or else nil.
-func (k *Keeper) Unknown(id raygo.JobID) *wire.ShowAnswer {
+func (k *Keeper) Unknown(id model.JobID) *wire.ShowAnswer {
 	k.Loop.Lock()
 	a, err := k.describeCopy(id, member.Caller{})
 	k.Loop.Unlock()

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched"
 )
@@ -25,7 +25,7 @@ const (
 )
 
 // logOf describes this peer's copy of a job's log. The loop is held.
-func (k *Keeper) logOf(id raygo.JobID) (l sched.LogView, ok bool) {
+func (k *Keeper) logOf(id model.JobID) (l sched.LogView, ok bool) {
 	for _, l := range k.Loop.Core().Logs() {
 		if l.Job == id {
 			return l, true

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -31,7 +31,7 @@ func (k *Keeper) Stuck() (all []ipc.Warning) {
 		warn("new names and all keys wait: %s", why)
 	}
 	refused := k.JobLogs.AllRefused()
-	byID := func(a, b raygo.JobID) int { return strings.Compare(a.String(), b.String()) }
+	byID := func(a, b model.JobID) int { return strings.Compare(a.String(), b.String()) }
 	for _, id := range slices.SortedFunc(maps.Keys(refused), byID) {
 		warn("it cannot use its log of job %s: %v", id, refused[id])
 	}

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 )
 
@@ -51,7 +51,7 @@ type Subject struct {
 	// What follows "cannot write". Effect is a clause that says what happens meanwhile.
 	What, Effect string
 	// Job is the job whose programs are warned. Zero stands for every job that is open at this peer.
-	Job  raygo.JobID
+	Job  model.JobID
 	Tell Telling
 }
 
@@ -59,8 +59,8 @@ type Subject struct {
 type Config struct {
 	Path string // the data directory
 	// Jobs counts the listeners of each open job, and Warn shows a text to those of one. Only Run calls them.
-	Jobs func() map[raygo.JobID]int
-	Warn func(job raygo.JobID, text string, callersToo bool)
+	Jobs func() map[model.JobID]int
+	Warn func(job model.JobID, text string, callersToo bool)
 	// MakeRoom, if set, may free space. Run calls it with the error of a write that has lacked room, and every few
 	// seconds with nil, for the sake of what tasks write.
 	MakeRoom func(failed error)
@@ -98,9 +98,9 @@ type failure struct {
 	pause   time.Duration
 
 	// told says when each open job was last warned.
-	told map[raygo.JobID]time.Time
+	told map[model.JobID]time.Time
 	// listeners is the last answer of Config.Jobs. A new listener should not wait for a reminder.
-	listeners map[raygo.JobID]int
+	listeners map[model.JobID]int
 }
 
 // NewMonitor makes the Monitor of a peer whose writes all work.
@@ -141,7 +141,7 @@ func (m *Monitor) note(s Subject, err error, again func() error) {
 	}
 	if f == nil {
 		m.cfg.Logger.Error("cannot write", "what", s.What, "effect", s.Effect, "err", err)
-		if len(m.failing) >= maxFailures && s.Job != (raygo.JobID{}) {
+		if len(m.failing) >= maxFailures && s.Job != (model.JobID{}) {
 			return
 		}
 		f = &failure{}
@@ -225,16 +225,16 @@ func (m *Monitor) repeat(s Subject, by time.Time) {
 }
 
 // dueWarning returns a subject's warning, and those of the open jobs that are to get it now.
-func (m *Monitor) dueWarning(s Subject, open map[raygo.JobID]int) (text string, untold []raygo.JobID) {
+func (m *Monitor) dueWarning(s Subject, open map[model.JobID]int) (text string, untold []model.JobID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.failing[s]
 	if f == nil || s.Tell == TellNever {
 		return "", nil
 	}
-	told := map[raygo.JobID]time.Time{}
+	told := map[model.JobID]time.Time{}
 	for job, listeners := range open {
-		if s.Job != (raygo.JobID{}) && s.Job != job {
+		if s.Job != (model.JobID{}) && s.Job != job {
 			continue
 		}
 		at := f.told[job]

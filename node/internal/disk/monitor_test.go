@@ -9,18 +9,18 @@ import (
 	"testing/synctest"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestAFailedWriteIsRepeatedAndToldUntilItWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var listeners, warnings atomic.Int64
 		var hasRoom atomic.Bool
-		job := raygo.JobID{1}
+		job := model.JobID{1}
 		m := NewMonitor(Config{
 			Path: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
-			Jobs: func() map[raygo.JobID]int { return map[raygo.JobID]int{job: int(listeners.Load()), {2}: 1} },
-			Warn: func(raygo.JobID, string, bool) { warnings.Add(1) },
+			Jobs: func() map[model.JobID]int { return map[model.JobID]int{job: int(listeners.Load()), {2}: 1} },
+			Warn: func(model.JobID, string, bool) { warnings.Add(1) },
 		})
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()

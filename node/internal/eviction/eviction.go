@@ -4,7 +4,7 @@ package eviction
 import (
 	"iter"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // largeShare says that a job is large if it has more than this part of the limit: a quarter.
@@ -14,9 +14,9 @@ const largeShare = 4
 //
 // A large job goes first, so that it cannot erase all others. Then the oldest job that has ended does, and only then
 // the running job that has most.
-func Choose(pieces iter.Seq2[raygo.JobID, int64], limit int64, runs func(raygo.JobID) bool) raygo.JobID {
-	var largest, ended raygo.JobID
-	sizes := map[raygo.JobID]int64{}
+func Choose(pieces iter.Seq2[model.JobID, int64], limit int64, runs func(model.JobID) bool) model.JobID {
+	var largest, ended model.JobID
+	sizes := map[model.JobID]int64{}
 	for job, size := range pieces {
 		sizes[job] += size
 		if sizes[job] > sizes[largest] {

@@ -3,7 +3,7 @@ package gateway
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -14,12 +14,12 @@ type arguments struct {
 	begun bool
 	// copies are the proxy's holds at the host that keep those copies alive until the call is
 	// submitted.
-	copies []raygo.ObjectID
+	copies []model.ObjectID
 	// atHost is the ID of the call in the host. It is zero until the call is submitted.
-	atHost raygo.TaskID
+	atHost model.TaskID
 }
 
-var errSeveralResults = raygo.Fail(raygo.CodeRefused,
+var errSeveralResults = model.Fail(model.CodeRefused,
 	"the ref of several results cannot be passed to another job: pass its parts")
 
 // submitQueued submits calls in their order, until one has to wait.
@@ -45,9 +45,9 @@ func (p *proxy) submitQueued() {
 }
 
 // cannotCross says why a call's arguments cannot be given to another job, or is nil.
-func cannotCross(c *call) *raygo.Failure {
+func cannotCross(c *call) *model.Failure {
 	if slices.ContainsFunc(c.Args.List, func(a ipc.Arg) bool { return a.Kind == ipc.ArgStream }) {
-		return raygo.Fail(raygo.CodeRefused, "a stream cannot be passed to an actor of another job: pass its items")
+		return model.Fail(model.CodeRefused, "a stream cannot be passed to an actor of another job: pass its items")
 	}
 	if slices.ContainsFunc(c.Values, func(r ipc.Resolved) bool { return r.Value.Kind == ipc.ValueComposite }) {
 		return errSeveralResults
@@ -56,9 +56,9 @@ func cannotCross(c *call) *raygo.Failure {
 }
 
 // refsOf returns the refs that are arguments of a call, or inside them, but for the actor's own handle.
-func (p *proxy) refsOf(c *call) (refs []raygo.ObjectID) {
+func (p *proxy) refsOf(c *call) (refs []model.ObjectID) {
 	for _, id := range c.Args.Nested {
-		if id != p.actor.Object(raygo.HandleIndex) {
+		if id != p.actor.Object(model.HandleIndex) {
 			refs = append(refs, id)
 		}
 	}

@@ -1,7 +1,7 @@
 package gateway
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -12,12 +12,12 @@ const WorkerMark = "RAYGO_ACTOR_PROXY"
 // each other, so all of them have to reach it.
 const (
 	orderedCalls   = 1 << 10
-	unorderedCalls = raygo.MaxConcurrency
+	unorderedCalls = model.MaxConcurrency
 )
 
 // ProxyClass is the class of the proxies of an actor. A proxy has no state of the user's, so it always restarts.
-func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
-	o := &raygo.ActorOptions{
+func ProxyClass(actor model.TaskID, unordered bool) *ipc.Class {
+	o := &model.ActorOptions{
 		Class: "proxy of " + actor.String(), ProxyOf: &actor, Unordered: unordered, Concurrency: orderedCalls,
 	}
 	if unordered {
@@ -25,11 +25,11 @@ func ProxyClass(actor raygo.TaskID, unordered bool) *ipc.Class {
 	}
 	return &ipc.Class{
 		Function: "raygo.proxy",
-		Options:  raygo.Options{MaxRetries: -1, NoEvents: true, Env: map[string]string{WorkerMark: "1"}, Actor: o},
+		Options:  model.Options{MaxRetries: -1, NoEvents: true, Env: map[string]string{WorkerMark: "1"}, Actor: o},
 	}
 }
 
 // requestClass returns the class of a call that runs no task, and that the job's owner answers itself.
-func requestClass(r raygo.Request) *ipc.Class {
-	return &ipc.Class{Function: "request", Options: raygo.Options{NumReturns: 1, Request: &r}}
+func requestClass(r model.Request) *ipc.Class {
+	return &ipc.Class{Function: "request", Options: model.Options{NumReturns: 1, Request: &r}}
 }

@@ -5,14 +5,14 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// promiseClass is the number of the class that asks for raygo.OpPromise. The peer counts its own from 1.
+// promiseClass is the number of the class that asks for model.OpPromise. The peer counts its own from 1.
 const promiseClass = math.MaxUint32
 
-// copier copies objects of one job into the other, under the IDs that raygo.ObjectID.In gives. Each copy is
+// copier copies objects of one job into the other, under the IDs that model.ObjectID.In gives. Each copy is
 // promised at once, so that its ref can be passed on, and gets its value when the original has one. The
 // copy of an actor's handle never gets a value: the copier holds the original for as long as that copy lasts.
 //
@@ -21,27 +21,27 @@ type copier struct {
 	// from and to are the connections to the source job, which has the originals, and to the target
 	// job, which gets the copies.
 	from, to *session
-	lost     *raygo.Failure // why the source cannot be read any more; nil while it can
+	lost     *model.Failure // why the source cannot be read any more; nil while it can
 
 	// asked has the promises that the target has not answered yet. The key is the ID of the answer,
 	// and the value lists the originals, which the copier holds meanwhile. The answer says which
 	// copies are new; the others exist already and need no work.
-	asked map[raygo.ObjectID][]raygo.ObjectID
+	asked map[model.ObjectID][]model.ObjectID
 	// owed has the originals whose copies are promised and have no value yet. An entry is true
 	// exactly while its original is in large.
-	owed map[raygo.ObjectID]bool
+	owed map[model.ObjectID]bool
 	// handles counts the copier's holds on actors' handles in the source, by the ID of the copy.
 	// They are released when the target says that nothing refers to the copy any more.
-	handles map[raygo.ObjectID]int
+	handles map[model.ObjectID]int
 	// barriers are made-up IDs that name no object. One ends each Want for originals, and the
 	// source answers it at once. So when its answer arrives, every original of that Want that
 	// already had a value has been reported.
-	barriers map[raygo.ObjectID]bool
+	barriers map[model.ObjectID]bool
 
 	// large queues the originals whose values did not come with their Ready, and must be asked for.
 	// Only the first is asked for at a time, so that the copier pins at most one in the source's
 	// store.
-	large []raygo.ObjectID
+	large []model.ObjectID
 	// pinned is the stored value of large[0], while the copier waits for room for it in the target.
 	// It is nil at other times.
 	pinned *value
@@ -49,8 +49,8 @@ type copier struct {
 
 func newCopier(from, to *session) *copier {
 	return &copier{
-		from: from, to: to, asked: map[raygo.ObjectID][]raygo.ObjectID{}, owed: map[raygo.ObjectID]bool{},
-		handles: map[raygo.ObjectID]int{}, barriers: map[raygo.ObjectID]bool{},
+		from: from, to: to, asked: map[model.ObjectID][]model.ObjectID{}, owed: map[model.ObjectID]bool{},
+		handles: map[model.ObjectID]int{}, barriers: map[model.ObjectID]bool{},
 	}
 }
 
@@ -58,7 +58,7 @@ func newCopier(from, to *session) *copier {
 func (k *copier) idle() bool { return len(k.asked)+len(k.barriers)+len(k.large) == 0 }
 
 // copiesOf returns the IDs that some objects have in the target.
-func (k *copier) copiesOf(ids []raygo.ObjectID) (copies []raygo.ObjectID) {
+func (k *copier) copiesOf(ids []model.ObjectID) (copies []model.ObjectID) {
 	for _, id := range ids {
 		copies = append(copies, id.In(k.to.welcome.Job))
 	}
@@ -67,9 +67,9 @@ func (k *copier) copiesOf(ids []raygo.ObjectID) (copies []raygo.ObjectID) {
 
 // begin promises copies of some objects in the target. It returns holds that keep the copies alive.
 // The caller releases them at the target once something else refers to the copies.
-func (k *copier) begin(ids []raygo.ObjectID) (holds []raygo.ObjectID) {
+func (k *copier) begin(ids []model.ObjectID) (holds []model.ObjectID) {
 	for some := range slices.Chunk(ids, ipc.PushLimit) { // so that the answer comes unasked
-		originals := make([]raygo.ObjectID, len(some))
+		originals := make([]model.ObjectID, len(some))
 		for i, id := range some {
 			originals[i] = id.In(k.from.welcome.Job)
 		}
@@ -80,11 +80,11 @@ func (k *copier) begin(ids []raygo.ObjectID) (holds []raygo.ObjectID) {
 	return holds
 }
 
-// promise asks for raygo.OpPromise, and returns the ID of the answer.
-func (s *session) promise(ids []raygo.ObjectID) raygo.ObjectID {
+// promise asks for model.OpPromise, and returns the ID of the answer.
+func (s *session) promise(ids []model.ObjectID) model.ObjectID {
 	if !s.promises {
 		s.promises = true
-		class := requestClass(raygo.Request{Op: raygo.OpPromise})
+		class := requestClass(model.Request{Op: model.OpPromise})
 		s.send(func(b []byte) []byte { return ipc.AppendNumbered(b, ipc.TypeClass, promiseClass, class) })
 	}
 	ask := ipc.Submit{Task: s.newTask(), Class: promiseClass, Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, ids)}}
@@ -93,7 +93,7 @@ func (s *session) promise(ids []raygo.ObjectID) raygo.ObjectID {
 }
 
 // readyAtTarget takes a Ready of the target, and reports whether it was for the copier.
-func (k *copier) readyAtTarget(id raygo.ObjectID, v *value) bool {
+func (k *copier) readyAtTarget(id model.ObjectID, v *value) bool {
 	if originals, ok := k.asked[id]; ok {
 		delete(k.asked, id)
 		k.promised(originals, v)
@@ -101,19 +101,19 @@ func (k *copier) readyAtTarget(id raygo.ObjectID, v *value) bool {
 	}
 	holds := k.handles[id] // a Want of a handle is answered when nobody has that any more
 	delete(k.handles, id)
-	k.from.sendIDs(ipc.TypeRelease, slices.Repeat([]raygo.ObjectID{id.In(k.from.welcome.Job)}, holds)...)
+	k.from.sendIDs(ipc.TypeRelease, slices.Repeat([]model.ObjectID{id.In(k.from.welcome.Job)}, holds)...)
 	return holds > 0
 }
 
 // promised handles the target's answer to a promise, which has one byte for each original: 1 if its
 // copy is new. It asks the source for the values of the new ones, and releases the others.
-func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
-	var known, wanted, handles []raygo.ObjectID
+func (k *copier) promised(originals []model.ObjectID, answer *value) {
+	var known, wanted, handles []model.ObjectID
 	for i, id := range originals {
 		switch {
 		case answer.Kind != ipc.ValueInline || i >= len(answer.Bytes) || answer.Bytes[i] == 0:
 			known = append(known, id)
-		case id.Index() == raygo.HandleIndex:
+		case id.Index() == model.HandleIndex:
 			if k.lost == nil {
 				id = id.In(k.to.welcome.Job)
 				k.handles[id]++
@@ -135,7 +135,7 @@ func (k *copier) promised(originals []raygo.ObjectID, answer *value) {
 }
 
 // readyAtSource takes a Ready of the source, and reports whether it was for the copier.
-func (k *copier) readyAtSource(id raygo.ObjectID, v *value) bool {
+func (k *copier) readyAtSource(id model.ObjectID, v *value) bool {
 	inLine, owed := k.owed[id]
 	switch {
 	case k.barriers[id]:
@@ -184,7 +184,7 @@ func (k *copier) unpin() {
 }
 
 // put gives the copy of an object its value, and lets go of both.
-func (k *copier) put(original raygo.ObjectID, v *value) {
+func (k *copier) put(original model.ObjectID, v *value) {
 	if v.Kind == ipc.ValueFailed {
 		v.nested = nil
 	}
@@ -201,7 +201,7 @@ func (k *copier) put(original raygo.ObjectID, v *value) {
 
 // loseSource fails the copies that have no value yet, because the source job is out of reach. Copies whose promise is
 // still unanswered fail when the answer comes.
-func (k *copier) loseSource(why *raygo.Failure) {
+func (k *copier) loseSource(why *model.Failure) {
 	owed := slices.Collect(maps.Keys(k.owed))
 	k.lost, k.large, k.pinned = why, nil, nil
 	clear(k.owed)

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -19,7 +19,7 @@ import (
 //
 // A task's ID consists of a job, a process and a number. Call (home, caller, 7) becomes (host, visitor, 7). A process
 // that uses up its numbers begins another round of them, which the process's part of the ID counts: see
-// raygo.NumberedTask. The round is carried over too.
+// model.NumberedTask. The round is carried over too.
 
 // firstRetryRound is the first round of the visitor's IDs for the retries of generators. No caller gets so far within
 // two years.
@@ -31,7 +31,7 @@ var errSettled = errors.New("its caller has abandoned it")
 func (c *call) repeatable() bool { return !c.options.Generator && c.options.NumReturns != 0 }
 
 // idAtHost returns the ID under which to submit a call.
-func (p *proxy) idAtHost(c *call) raygo.TaskID {
+func (p *proxy) idAtHost(c *call) model.TaskID {
 	switch {
 	case !p.visit.isOpen():
 		return p.host.newTask()
@@ -42,19 +42,19 @@ func (p *proxy) idAtHost(c *call) raygo.TaskID {
 }
 
 // visitorsID gives a call the round and the number among the visitor's IDs that it has among its caller's.
-func (p *proxy) visitorsID(atHome raygo.TaskID) raygo.TaskID {
+func (p *proxy) visitorsID(atHome model.TaskID) model.TaskID {
 	proc := p.visit.visitor
 	if caller := p.creation.Task.Proc(); caller.Gave(atHome) {
 		proc += atHome.Proc() - caller // the caller's round
 	}
-	return raygo.NewTaskID(p.actor.Job(), proc, atHome.Seq())
+	return model.NewTaskID(p.actor.Job(), proc, atHome.Seq())
 }
 
 // retryID returns the ID for a later attempt of a call that is not repeatable. That has to run anew, so the host must
 // not take it for the first attempt. It keeps its number, and each attempt has a round of its own.
-func (p *proxy) retryID(c *call) raygo.TaskID {
+func (p *proxy) retryID(c *call) model.TaskID {
 	round := firstRetryRound + uint64(c.Attempt%firstRetryRound)
-	return raygo.NumberedTask(p.actor.Job(), p.visit.visitor, round*raygo.SeqLimit+uint64(c.Task.Seq()))
+	return model.NumberedTask(p.actor.Job(), p.visit.visitor, round*model.SeqLimit+uint64(c.Task.Seq()))
 }
 
 // requeue puts the calls that were under way back in front of the queue, if they can be sent again.
@@ -76,11 +76,11 @@ func (p *proxy) requeue() {
 // the caller drops its ref.
 func (p *proxy) awaitLogged(c *call) {
 	p.home.sendIDs(ipc.TypeBorrow, c.Task.Object(0))
-	p.home.want(raygo.WantLogged, c.Task.Object(0))
+	p.home.want(model.WantLogged, c.Task.Object(0))
 }
 
 // logged lets the host forget the calls with these results, whose end is in home's log.
-func (p *proxy) logged(results []raygo.ObjectID) {
+func (p *proxy) logged(results []model.ObjectID) {
 	p.home.sendIDs(ipc.TypeRelease, results...)
 	for _, id := range results {
 		if c := p.calls[id.Task()]; c != nil {

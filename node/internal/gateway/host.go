@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -36,8 +36,8 @@ func (p *proxy) reachHost(ctx context.Context) bool {
 
 // isStopping reports whether a failure to attach says that the proxy's own peer is stopping.
 func isStopping(err error) bool {
-	f, _ := errors.AsType[*raygo.Failure](err)
-	return f != nil && f.Code == raygo.CodePeerDied
+	f, _ := errors.AsType[*model.Failure](err)
+	return f != nil && f.Code == model.CodePeerDied
 }
 
 // attach connects to the actor's job.
@@ -64,7 +64,7 @@ func (p *proxy) attach(ctx context.Context) error {
 // at this peer whether it has ended or a link has broken. Only another try to attach tells which.
 func (p *proxy) loseHost(ctx context.Context, why error) {
 	p.outward.loseTarget()
-	p.inward.loseSource(raygo.Fail(raygo.CodeObjectLost,
+	p.inward.loseSource(model.Fail(model.CodeObjectLost,
 		"the object is of job %s, which ended or became unreachable before it was copied", p.actor.Job()))
 	if !p.inward.idle() {
 		p.former = append(p.former, p.inward)
@@ -89,7 +89,7 @@ func (p *proxy) leaveHost() {
 }
 
 // failAll fails calls that the present host connection, if there is one, knows nothing of.
-func (p *proxy) failAll(calls map[raygo.TaskID]*call, why *raygo.Failure) {
+func (p *proxy) failAll(calls map[model.TaskID]*call, why *model.Failure) {
 	for _, c := range slices.Collect(maps.Values(calls)) {
 		delete(p.sent, c.atHost)
 		c.arguments = arguments{}
@@ -98,29 +98,29 @@ func (p *proxy) failAll(calls map[raygo.TaskID]*call, why *raygo.Failure) {
 }
 
 // outOfReach is the failure of a call whose actor's job cannot be attached to.
-func outOfReach(actor raygo.TaskID, err error) *raygo.Failure {
-	f, _ := errors.AsType[*raygo.Failure](err)
+func outOfReach(actor model.TaskID, err error) *model.Failure {
+	f, _ := errors.AsType[*model.Failure](err)
 	switch {
 	case f == nil:
-	case f.Code == raygo.CodeNotYours:
+	case f.Code == model.CodeNotYours:
 		return f
 	case jobIsGone(f):
-		return &raygo.Failure{
-			Code: raygo.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
-			Reason: raygo.ReasonCreatorEnded,
+		return &model.Failure{
+			Code: model.CodeActorDied, Actor: actor.String(), Message: "the actor has ended with its job: " + f.Message,
+			Reason: model.ReasonCreatorEnded,
 		}
 	}
 	return unavailable(actor, err)
 }
 
 // jobIsGone reports whether a failure to attach to a job says that it has ended, or never was.
-func jobIsGone(f *raygo.Failure) bool {
-	return f.Code == raygo.CodeJobEnded || f.Code == raygo.CodeRefused
+func jobIsGone(f *model.Failure) bool {
+	return f.Code == model.CodeJobEnded || f.Code == model.CodeRefused
 }
 
 // unavailable returns the failure of a call that may or may not have run, because the actor's job was lost.
-func unavailable(actor raygo.TaskID, why error) *raygo.Failure {
-	f := raygo.Fail(raygo.CodeActorUnavailable,
+func unavailable(actor model.TaskID, why error) *model.Failure {
+	f := model.Fail(model.CodeActorUnavailable,
 		"the actor's job is unreachable, and the call may or may not have run: %v", why)
 	f.Actor = actor.String()
 	return f

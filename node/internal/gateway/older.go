@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // A value crosses to another job byte for byte, and the program that reads a ref in it works out the ID of the
@@ -14,23 +14,23 @@ import (
 // copyChunk is how many bytes of a stored value are copied at once.
 const copyChunk = 1 << 20
 
-const idSize = len(raygo.ObjectID{})
+const idSize = len(model.ObjectID{})
 
 // renaming replaces the refs inside a value by those of their copies. An actor's handle stays as it is.
 type renaming struct {
-	from, to raygo.JobID
+	from, to model.JobID
 	// refs has the IDs to replace. It is empty if the target job maps refs by itself.
-	refs map[raygo.ObjectID]bool
+	refs map[model.ObjectID]bool
 }
 
-func newRenaming(from, to *session, nested []raygo.ObjectID) renaming {
+func newRenaming(from, to *session, nested []model.ObjectID) renaming {
 	r := renaming{from: from.welcome.Job, to: to.welcome.Job}
 	if to.welcome.MapsRefs || len(nested) == 0 {
 		return r
 	}
-	r.refs = make(map[raygo.ObjectID]bool, len(nested))
+	r.refs = make(map[model.ObjectID]bool, len(nested))
 	for _, id := range nested {
-		if id.Index() != raygo.HandleIndex && id.Index() != raygo.StreamIndex {
+		if id.Index() != model.HandleIndex && id.Index() != model.StreamIndex {
 			r.refs[id] = true
 		}
 	}
@@ -44,7 +44,7 @@ func (r renaming) apply(b []byte) {
 		if at < 0 || len(b)-at < idSize {
 			return
 		}
-		if id := raygo.ObjectID(b[at:]); r.refs[id] {
+		if id := model.ObjectID(b[at:]); r.refs[id] {
 			id = id.In(r.to)
 			copy(b[at:], id[:])
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -21,17 +21,17 @@ type proxy struct {
 	// Stop for it ends the proxy.
 	creation ipc.Mark
 	// actor is the real actor, in the host.
-	actor raygo.TaskID
+	actor model.TaskID
 	// classes are the classes that home has defined, by their numbers.
 	classes map[uint32]*ipc.Class
 
 	// calls has every unfinished call, by its ID at home. Each is also in either queue or sent. The
 	// peer sends a worker only so many calls ahead, which bounds all three.
-	calls map[raygo.TaskID]*call
+	calls map[model.TaskID]*call
 	// queue has the calls that are not submitted to the host yet, in their order of arrival.
 	queue []*call
 	// sent has the submitted calls, by their IDs in the host.
-	sent map[raygo.TaskID]*call
+	sent map[model.TaskID]*call
 	// arrivals counts the calls so far, and hasSubmitted says that one has gone to a host.
 	arrivals     uint64
 	hasSubmitted bool
@@ -73,14 +73,14 @@ type proxy struct {
 
 // credit says that the caller has taken n items of a generator's call.
 type credit struct {
-	task raygo.TaskID
+	task model.TaskID
 	n    uint32
 }
 
 // call is one call of the actor.
 type call struct {
 	ipc.Execute
-	options *raygo.Options
+	options *model.Options
 	// number is the call's place in the order of arrival, and arrived is the time of that.
 	number  uint64
 	arrived time.Time
@@ -110,7 +110,7 @@ func Serve(ctx context.Context, conn *ipc.Conn, dial Dial, show func(*ipc.Log)) 
 	}
 	p := &proxy{
 		dial: dial, show: show, home: home, classes: map[uint32]*ipc.Class{},
-		calls: map[raygo.TaskID]*call{}, sent: map[raygo.TaskID]*call{},
+		calls: map[model.TaskID]*call{}, sent: map[model.TaskID]*call{},
 	}
 	defer home.close()
 	defer p.leaveHost()
@@ -225,7 +225,7 @@ func (p *proxy) fromHome(ctx context.Context, f frame) error {
 }
 
 // readyAtHome reports whether a copier has taken a Ready.
-func (p *proxy) readyAtHome(id raygo.ObjectID, v *value) bool {
+func (p *proxy) readyAtHome(id model.ObjectID, v *value) bool {
 	for _, k := range p.former {
 		if k.readyAtTarget(id, v) {
 			p.former = slices.DeleteFunc(p.former, (*copier).idle)
@@ -283,7 +283,7 @@ func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
 	case o.Actor != nil && o.Actor.IsProxy():
 		p.construct(ctx, c)
 	case o.Method == nil:
-		p.fail(c, failed(raygo.Fail(raygo.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
+		p.fail(c, failed(model.Fail(model.CodeRefused, "the variable %s is for the peer's own use", WorkerMark)))
 	case c.mayHaveRun && p.visit.phase == visitExpired && o.MaxRetries == 0:
 		p.fail(c, failed(unavailable(p.actor, errExpired)))
 	default:
@@ -299,7 +299,7 @@ func (p *proxy) execute(ctx context.Context, x *ipc.Execute) {
 func (p *proxy) construct(ctx context.Context, c *call) {
 	p.creation, p.actor = ipc.Mark{Task: c.Task, Award: c.Award}, *c.options.Actor.ProxyOf
 	for i := range c.Values {
-		if c.Values[i].ID.Index() == raygo.CheckpointIndex {
+		if c.Values[i].ID.Index() == model.CheckpointIndex {
 			p.visit.restore(c.Values[i].Value.Bytes)
 		}
 	}
@@ -320,7 +320,7 @@ func (p *proxy) yield(index uint32, value []byte) {
 }
 
 // stop cancels a call, or ends the proxy.
-func (p *proxy) stop(task raygo.TaskID) error {
+func (p *proxy) stop(task model.TaskID) error {
 	if task == p.creation.Task {
 		end := ipc.Result{Task: task, Award: p.creation.Award, Status: ipc.StatusOK}
 		p.home.send(func(b []byte) []byte { return ipc.AppendResult(b, &end) })

@@ -3,7 +3,7 @@ package gateway
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -28,7 +28,7 @@ type results struct {
 	copying bool
 	// holds keep the copies of those refs alive at home, until the Result or Yield that contains
 	// them is sent.
-	holds []raygo.ObjectID
+	holds []model.ObjectID
 	// nested says that the inward copier has been given the refs inside it, so that this is done
 	// only once.
 	nested bool
@@ -43,7 +43,7 @@ type results struct {
 }
 
 // ready takes a Ready of the host, and reports whether it was for a call.
-func (p *proxy) ready(id raygo.ObjectID, v *value) bool {
+func (p *proxy) ready(id model.ObjectID, v *value) bool {
 	c, index := p.sent[id.Task()], id.Index()
 	if c == nil || index < c.next || index == c.next && c.copying {
 		return false
@@ -143,7 +143,7 @@ func (p *proxy) roomForResult(room *ipc.Resolved) {
 
 // brought records that the next result has arrived at home with the value v. An item is yielded at
 // once.
-func (p *proxy) brought(c *call, v ipc.Value, nested []raygo.ObjectID) {
+func (p *proxy) brought(c *call, v ipc.Value, nested []model.ObjectID) {
 	out := ipc.Outcome{Index: c.next, Value: v, Nested: p.inward.copiesOf(nested)}
 	delete(c.values, c.next)
 	c.next, c.wanted, c.nested = c.next+1, false, false
@@ -212,7 +212,7 @@ func (p *proxy) end(c *call, status ipc.Status, outcomes []ipc.Outcome) {
 		p.queue = slices.DeleteFunc(p.queue, func(other *call) bool { return other == c })
 		p.releaseCopies(c)
 	case c.options.Generator:
-		p.host.sendIDs(ipc.TypeRelease, c.atHost.Object(raygo.StreamIndex))
+		p.host.sendIDs(ipc.TypeRelease, c.atHost.Object(model.StreamIndex))
 	default:
 		p.host.sendIDs(ipc.TypeRelease, c.atHost.Object(0))
 	}

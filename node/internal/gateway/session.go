@@ -7,13 +7,13 @@ import (
 	"os"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Dial returns a connection on which the peer takes a guest of a job. The answer to its Hello may take
 // as long as the search for that job.
-type Dial func(raygo.JobID) *ipc.Conn
+type Dial func(model.JobID) *ipc.Conn
 
 // readAhead bounds the frames that were read and not handled.
 const readAhead = 64
@@ -41,7 +41,7 @@ type frame struct {
 	kind    ipc.Type
 	payload []byte
 	// nested lists the refs inside the value of a Ready. They come in the Nested frame before it.
-	nested []raygo.ObjectID
+	nested []model.ObjectID
 }
 
 // open speaks the handshake. It closes conn if that fails.
@@ -62,7 +62,7 @@ func open(ctx context.Context, conn *ipc.Conn, role ipc.Role) (*session, error) 
 // read passes the connection's frames to the channel frames, until the connection or the session ends.
 func (s *session) read() {
 	defer close(s.frames)
-	var nested []raygo.ObjectID
+	var nested []model.ObjectID
 	for {
 		kind, payload, err := s.conn.Read()
 		if err == nil && kind == ipc.TypeNested {
@@ -136,13 +136,13 @@ func (s *session) send(fn func([]byte) []byte) { _ = s.conn.Append(fn) }
 
 func (s *session) flush() { _ = s.conn.Flush() }
 
-func (s *session) sendIDs(kind ipc.Type, ids ...raygo.ObjectID) {
+func (s *session) sendIDs(kind ipc.Type, ids ...model.ObjectID) {
 	if len(ids) > 0 {
 		s.send(func(b []byte) []byte { return ipc.AppendIDs(b, kind, ids) })
 	}
 }
 
-func (s *session) want(mode ipc.WantMode, ids ...raygo.ObjectID) {
+func (s *session) want(mode ipc.WantMode, ids ...model.ObjectID) {
 	if len(ids) > 0 {
 		s.send(func(b []byte) []byte { return ipc.AppendWant(b, mode, ids) })
 	}
@@ -156,18 +156,18 @@ func (s *session) ignore(v *ipc.Value) {
 }
 
 // newTask returns a fresh task ID in the session's job.
-func (s *session) newTask() raygo.TaskID {
+func (s *session) newTask() model.TaskID {
 	s.seq++
-	return raygo.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq-1)
+	return model.NumberedTask(s.welcome.Job, s.welcome.Proc, s.seq-1)
 }
 
-func failed(f *raygo.Failure) ipc.Value {
+func failed(f *model.Failure) ipc.Value {
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
 }
 
 // refusal is why a peer ends a connection.
 func refusal(payload []byte) error {
-	var f raygo.Failure
+	var f model.Failure
 	if err := ipc.Unmarshal(payload, &f); err != nil {
 		return fmt.Errorf("read why the connection ends: %w", err)
 	}

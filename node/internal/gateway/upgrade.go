@@ -6,13 +6,13 @@ import (
 	"maps"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ActorClass returns the class of the constructor that an actor of any job has now.
-func ActorClass(ctx context.Context, dial Dial, actor raygo.TaskID) (*ipc.Class, error) {
+func ActorClass(ctx context.Context, dial Dial, actor model.TaskID) (*ipc.Class, error) {
 	host, err := open(ctx, dial(actor.Job()), ipc.RoleDriver)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func ActorClass(ctx context.Context, dial Dial, actor raygo.TaskID) (*ipc.Class,
 // An Upgrade moves an actor of any job to new code: see sdk/ipc/upgrade.go.
 type Upgrade struct {
 	Dial  Dial
-	Actor raygo.TaskID
+	Actor model.TaskID
 	Code  *ipc.Upgrade
 	// Secure returns once the actor's job would keep these archives if it lost this peer.
 	Secure func(ctx context.Context, archives []string) error
@@ -50,11 +50,11 @@ func (u *Upgrade) Run(ctx context.Context) error {
 		if _, isFinal := errors.AsType[finalError](err); err == nil || isFinal {
 			return err
 		}
-		if f := outOfReach(u.Actor, err); f.Code != raygo.CodeActorUnavailable {
+		if f := outOfReach(u.Actor, err); f.Code != model.CodeActorUnavailable {
 			return f
 		}
 		if isStopping(err) || time.Since(reached) > hostWait || !beat.Sleep(ctx, hostRetry) {
-			return raygo.Fail(raygo.CodeNotKnownYet, "the actor's job is unreachable, and the actor may have the old "+
+			return model.Fail(model.CodeNotKnownYet, "the actor's job is unreachable, and the actor may have the old "+
 				"code or the new: upgrade it again: %v", err)
 		}
 	}
@@ -71,7 +71,7 @@ func (u *Upgrade) request(ctx context.Context, host *session) error {
 		return finalError{err}
 	}
 	err = u.Secure(ctx, class.Archives())
-	if f, _ := errors.AsType[*raygo.Failure](err); f != nil && f.Code != raygo.CodeNotKnownYet {
+	if f, _ := errors.AsType[*model.Failure](err); f != nil && f.Code != model.CodeNotKnownYet {
 		return finalError{err}
 	}
 	if err != nil {
@@ -84,7 +84,7 @@ func (u *Upgrade) request(ctx context.Context, host *session) error {
 	return err
 }
 
-var errAbandoned = raygo.Fail(raygo.CodeCancelled, "the program that has asked for the upgrade is gone")
+var errAbandoned = model.Fail(model.CodeCancelled, "the program that has asked for the upgrade is gone")
 
 // classAfter returns the class that has the new code, and the options of the old one.
 func (u *Upgrade) classAfter(old *ipc.Class) (*ipc.Class, error) {
@@ -92,13 +92,13 @@ func (u *Upgrade) classAfter(old *ipc.Class) (*ipc.Class, error) {
 	_, wasPython := old.Options.Env[ipc.PythonVariable]
 	_, isPython := given.Env[ipc.PythonVariable]
 	if old.Options.Actor == nil || given.Actor == nil || wasPython != isPython {
-		return nil, raygo.Fail(raygo.CodeRefused, "the new code of an actor must be in the language of the old")
+		return nil, model.Fail(model.CodeRefused, "the new code of an actor must be in the language of the old")
 	}
 	env := map[string]string{}
 	maps.Copy(env, old.Options.Env)
 	delete(env, ipc.ArchivesVariable)
 	maps.Copy(env, given.Env)
-	env[raygo.UpgradeVariable] = u.Actor.String()
+	env[model.UpgradeVariable] = u.Actor.String()
 
 	actor := *old.Options.Actor
 	actor.Class, actor.Meta = given.Actor.Class, given.Actor.Meta
@@ -108,9 +108,9 @@ func (u *Upgrade) classAfter(old *ipc.Class) (*ipc.Class, error) {
 }
 
 // classOf asks the owner of the session's job for the class of an actor's constructor.
-func (s *session) classOf(ctx context.Context, actor raygo.TaskID) (*ipc.Class, error) {
-	handle := []raygo.ObjectID{actor.Object(raygo.HandleIndex)}
-	encoded, err := s.ask(ctx, requestClass(raygo.Request{Op: raygo.OpActorClass}), ipc.AppendArgs(nil, nil, handle))
+func (s *session) classOf(ctx context.Context, actor model.TaskID) (*ipc.Class, error) {
+	handle := []model.ObjectID{actor.Object(model.HandleIndex)}
+	encoded, err := s.ask(ctx, requestClass(model.Request{Op: model.OpActorClass}), ipc.AppendArgs(nil, nil, handle))
 	if err != nil {
 		return nil, err
 	}
@@ -129,8 +129,8 @@ func (s *session) ask(ctx context.Context, class *ipc.Class, args []byte) ([]byt
 		return answer.Bytes, err
 	}
 	err = refusal(answer.Bytes)
-	var cause raygo.Failure
-	if f, _ := errors.AsType[*raygo.Failure](err); f != nil && ipc.Unmarshal(f.Inner, &cause) == nil {
+	var cause model.Failure
+	if f, _ := errors.AsType[*model.Failure](err); f != nil && ipc.Unmarshal(f.Inner, &cause) == nil {
 		f.Message += ": " + cause.Message
 	}
 	return nil, finalError{err}

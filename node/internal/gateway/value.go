@@ -4,14 +4,14 @@ import (
 	"io"
 	"os"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // value is an object's value with the refs inside it.
 type value struct {
 	ipc.Value
-	nested []raygo.ObjectID
+	nested []model.ObjectID
 }
 
 // place returns the file that has a stored value, and its offset there.
@@ -33,7 +33,7 @@ func (s *session) copyIn(room ipc.Value, from *session, v *value) ipc.Value {
 	target := io.NewOffsetWriter(s.place(room.Offset))
 	if err := newRenaming(from, s, v.nested).copy(target, source, v.Size); err != nil {
 		s.sendIDs(ipc.TypeAbandon, room.ID)
-		return failed(raygo.Fail(raygo.CodeStoreFull, "copy %d bytes from job %s to job %s: %v",
+		return failed(model.Fail(model.CodeStoreFull, "copy %d bytes from job %s to job %s: %v",
 			v.Size, from.welcome.Job, s.welcome.Job, err))
 	}
 	room.Format = v.Format

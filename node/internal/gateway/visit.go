@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -44,30 +44,30 @@ const (
 type visit struct {
 	phase visitPhase
 	// visitor is the process ID under which the host remembers the calls. It never changes.
-	visitor raygo.ProcID
+	visitor model.ProcID
 	// outlivesProgram says that the actor is a detached one, and so is worth waiting for.
 	outlivesProgram bool
 	// unneeded has the results that the host may forget, while there is no connection on which to tell it. If the news
 	// is lost with a connection or an incarnation, they stay until the visit ends. That concerns at most the calls that
 	// were under way.
-	unneeded []raygo.ObjectID
+	unneeded []model.ObjectID
 }
 
 // openVisit returns the visit that the host has begun with this answer.
-func openVisit(visitor raygo.ProcID, answer raygo.VisitState) visit {
-	return visit{phase: visitOpen, visitor: visitor, outlivesProgram: answer == raygo.VisitLasting}
+func openVisit(visitor model.ProcID, answer model.VisitState) visit {
+	return visit{phase: visitOpen, visitor: visitor, outlivesProgram: answer == model.VisitLasting}
 }
 
 func (v *visit) isOpen() bool { return v.phase == visitOpen }
 
-// checkpointLen is the length of a proxy's checkpoint: one byte of raygo.VisitState, and the visitor in big endian.
+// checkpointLen is the length of a proxy's checkpoint: one byte of model.VisitState, and the visitor in big endian.
 const checkpointLen = 1 + 8
 
 // checkpoint encodes what the proxy's next incarnation needs. Once home has it, home sends interrupted calls again.
 func (v *visit) checkpoint() []byte {
-	answer := raygo.VisitOpen
+	answer := model.VisitOpen
 	if v.outlivesProgram {
-		answer = raygo.VisitLasting
+		answer = model.VisitLasting
 	}
 	return binary.BigEndian.AppendUint64([]byte{byte(answer)}, uint64(v.visitor))
 }
@@ -75,7 +75,7 @@ func (v *visit) checkpoint() []byte {
 // restore reads what checkpoint has written. The next greeting finds out whether the visit has expired meanwhile.
 func (v *visit) restore(b []byte) {
 	if len(b) == checkpointLen {
-		*v = openVisit(raygo.ProcID(binary.BigEndian.Uint64(b[1:])), raygo.VisitState(b[0]))
+		*v = openVisit(model.ProcID(binary.BigEndian.Uint64(b[1:])), model.VisitState(b[0]))
 	}
 }
 
@@ -99,7 +99,7 @@ func (p *proxy) greet(ctx context.Context, host *session) error {
 
 // beginVisit asks the host for a visitor. Without one, the proxy goes on and sends no call twice.
 func (p *proxy) beginVisit(ctx context.Context, host *session) error {
-	visitor := raygo.ProcID(rand.Uint64() | 1) // never 0, which is no process
+	visitor := model.ProcID(rand.Uint64() | 1) // never 0, which is no process
 	answer, err := p.attachAs(ctx, host, visitor)
 	if errors.Is(err, errNoVisitor) {
 		return nil
@@ -108,7 +108,7 @@ func (p *proxy) beginVisit(ctx context.Context, host *session) error {
 		return err
 	}
 	p.visit = openVisit(visitor, answer)
-	p.yield(raygo.CheckpointIndex, p.visit.checkpoint())
+	p.yield(model.CheckpointIndex, p.visit.checkpoint())
 	return nil
 }
 
@@ -127,22 +127,22 @@ func (p *proxy) resumeVisit(ctx context.Context, host *session) error {
 }
 
 // attachAs names the visitor to the host, and returns its answer.
-func (p *proxy) attachAs(ctx context.Context, host *session, visitor raygo.ProcID) (raygo.VisitState, error) {
+func (p *proxy) attachAs(ctx context.Context, host *session, visitor model.ProcID) (model.VisitState, error) {
 	hello := ipc.ProxyAttach{
 		Visitor: visitor, Actor: p.actor, Award: p.creation.Award, Begins: p.visit.phase == visitNone,
 	}
 	host.send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeVisit, &hello) })
-	host.want(ipc.WantValue, raygo.Receipt(host.welcome.Job, host.welcome.Proc))
+	host.want(ipc.WantValue, model.Receipt(host.welcome.Job, host.welcome.Proc))
 	receipt, err := host.await(ctx)
 	switch {
 	case err != nil:
 		return 0, err
 	case receipt.Kind != ipc.ValueInline || len(receipt.Bytes) != 1:
 		return 0, errNoVisitor
-	case raygo.VisitState(receipt.Bytes[0]) == raygo.VisitSuperseded:
+	case model.VisitState(receipt.Bytes[0]) == model.VisitSuperseded:
 		return 0, errSuperseded
 	}
-	return raygo.VisitState(receipt.Bytes[0]), nil
+	return model.VisitState(receipt.Bytes[0]), nil
 }
 
 // letGo tells the host which results it may forget.
@@ -156,7 +156,7 @@ func (p *proxy) letGo(host *session) {
 func (p *proxy) expire() {
 	p.visit.phase, p.visit.unneeded = visitExpired, nil
 	unknown := maps.Clone(p.calls)
-	maps.DeleteFunc(unknown, func(_ raygo.TaskID, c *call) bool {
+	maps.DeleteFunc(unknown, func(_ model.TaskID, c *call) bool {
 		return c.atHost.IsZero() && !c.mayHaveRun && time.Since(c.arrived) < hostWait
 	})
 	p.failAll(unknown, unavailable(p.actor, errExpired))
@@ -164,7 +164,7 @@ func (p *proxy) expire() {
 
 // waitsForHost reports whether calls should wait for another try after this failure to attach.
 func (p *proxy) waitsForHost(err error) bool {
-	isFinal := errors.Is(err, errSuperseded) || outOfReach(p.actor, err).Code != raygo.CodeActorUnavailable
+	isFinal := errors.Is(err, errSuperseded) || outOfReach(p.actor, err).Code != model.CodeActorUnavailable
 	return p.mayOutliveProgram(err) && !isFinal && time.Since(p.unreached) < hostWait
 }
 
@@ -174,6 +174,6 @@ func (p *proxy) mayOutliveProgram(err error) bool {
 	if p.visit.phase != visitNone || p.hasSubmitted {
 		return p.visit.isOpen() && p.visit.outlivesProgram
 	}
-	f, _ := errors.AsType[*raygo.Failure](err)
-	return f != nil && f.Reason == raygo.ReasonLogWaits
+	f, _ := errors.AsType[*model.Failure](err)
+	return f != nil && f.Reason == model.ReasonLogWaits
 }

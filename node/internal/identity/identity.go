@@ -6,7 +6,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 )
@@ -29,7 +29,7 @@ func (p *Peer) Caller() member.Caller {
 }
 
 // originText is what the Origin of a job signs.
-func originText(id raygo.JobID, detached bool) []byte {
+func originText(id model.JobID, detached bool) []byte {
 	text := "raygo origin of a job 1\x00" + id.String()
 	if detached {
 		text += " detached"
@@ -38,7 +38,7 @@ func originText(id raygo.JobID, detached bool) []byte {
 }
 
 // SignOrigin states that this peer's user submitted a job.
-func (p *Peer) SignOrigin(id raygo.JobID, detached bool) (*wire.Origin, error) {
+func (p *Peer) SignOrigin(id model.JobID, detached bool) (*wire.Origin, error) {
 	signature, err := p.Key.Sign(originText(id, detached))
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (p *Peer) SignOrigin(id raygo.JobID, detached bool) (*wire.Origin, error) {
 }
 
 // IsOwn reports whether a job that owner has described is one of this peer's own.
-func (p *Peer) IsOwn(id raygo.JobID, info *wire.JobInfo, owner string) bool {
+func (p *Peer) IsOwn(id model.JobID, info *wire.JobInfo, owner string) bool {
 	o := info.Origin
 	if o == nil || o.Peer != owner && !info.Detached { // only a detached job changes its owner
 		return false

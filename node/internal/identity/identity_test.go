@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 )
@@ -32,8 +32,8 @@ func holderOfAKey(t *testing.T, dir string) *Peer {
 func TestOnlyASignedOriginMakesAJobOwn(t *testing.T) {
 	dir := t.TempDir() + "/ours"
 	here, holder, outsider := holderOfAKey(t, dir), holderOfAKey(t, dir), holderOfAKey(t, t.TempDir()+"/theirs")
-	job := raygo.NewJobID()
-	signed := func(by *Peer, id raygo.JobID, detached bool) *wire.Origin {
+	job := model.NewJobID()
+	signed := func(by *Peer, id model.JobID, detached bool) *wire.Origin {
 		o, err := by.SignOrigin(id, detached)
 		if err != nil {
 			t.Fatal(err)
@@ -64,7 +64,7 @@ func TestOnlyASignedOriginMakesAJobOwn(t *testing.T) {
 		"an invited member's":  {wire.JobInfo{Origin: invited, BelongsTo: holder.ID}, outsider.ID, false},
 		"another cluster's":    {wire.JobInfo{Origin: signed(outsider, job, false)}, outsider.ID, false},
 		"a copied certificate": {wire.JobInfo{Origin: borrowed}, outsider.ID, false},
-		"another job's origin": {wire.JobInfo{Origin: signed(holder, raygo.NewJobID(), false)}, holder.ID, false},
+		"another job's origin": {wire.JobInfo{Origin: signed(holder, model.NewJobID(), false)}, holder.ID, false},
 		"passed on":            {wire.JobInfo{Origin: signed(holder, job, false)}, follower, false},
 		"called detached":      {wire.JobInfo{Origin: signed(holder, job, false), Detached: true}, follower, false},
 	} {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -47,7 +47,7 @@ func (s *Store) Answer(ctx context.Context, caller member.Caller, q *ipc.FolderA
 	}
 	onlyReads := q.Op == ipc.FolderList || q.Op == ipc.FolderRead || q.Op == ipc.FolderHash
 	if !onlyReads && caller != s.Jobs.Self.Caller() { // the holder would act with this peer's rights
-		return nil, raygo.Fail(raygo.CodeRefused, "only the user of this peer may change the folders of jobs")
+		return nil, model.Fail(model.CodeRefused, "only the user of this peer may change the folders of jobs")
 	}
 	a, err := s.ask(ctx, q)
 	if err == nil && onlyReads && !caller.MayUse(a.BelongsTo) {
@@ -88,7 +88,7 @@ func (s *Store) AnswerPeer(ctx context.Context, peer string, q *ipc.FolderAsk) (
 func (s *Store) HasNone(job string) bool { return len(s.findHere(job).Folders) == 0 }
 
 func notYours(job, belongsTo string) error {
-	id, _ := raygo.ParseJobID(job) // it only goes into the message
+	id, _ := model.ParseJobID(job) // it only goes into the message
 	return history.NotYours(id, belongsTo)
 }
 

@@ -11,15 +11,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAFolderIsOnlyItsUsersAndItsClusters(t *testing.T) {
 	shelf := jobdir.Shelf{Dir: t.TempDir(), Retention: time.Hour}
-	f, err := shelf.Open(ipc.JobFolder{Job: raygo.NewJobID().String(), BelongsTo: "ada", Cluster: "lab"}, "")
+	f, err := shelf.Open(ipc.JobFolder{Job: model.NewJobID().String(), BelongsTo: "ada", Cluster: "lab"}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,9 +25,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -319,7 +319,7 @@ func (s *Store) sweep(ctx context.Context) {
 
 // runningJob returns nil unless the job runs here.
 func (s *Store) runningJob(job string) *jobs.Job {
-	id, err := raygo.ParseJobID(job)
+	id, err := model.ParseJobID(job)
 	if err != nil {
 		return nil
 	}

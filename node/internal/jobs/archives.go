@@ -9,9 +9,9 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/mesh"
@@ -254,7 +254,7 @@ func (j *Job) AwaitsArchive() bool {
 
 // AskHasCode fails unless a peer has a job's program, and those of its archives that this one has. The peer begins to
 // fetch what it lacks.
-func (t *Table) AskHasCode(ctx context.Context, peer string, id raygo.JobID) error {
+func (t *Table) AskHasCode(ctx context.Context, peer string, id model.JobID) error {
 	q := &wire.ProgramAsk{Job: id}
 	t.Loop.Lock()
 	if j := t.running[id]; j != nil {
@@ -295,7 +295,7 @@ func (j *Job) tendArchives(ctx context.Context) {
 func (t *Table) answerArchive(name string) (*wire.ProgramAnswer, error) {
 	info, err := os.Stat(t.Programs.File(name))
 	if err != nil || !isCID(name) {
-		return nil, raygo.Fail(raygo.CodeJobEnded, "the archive %.80s is not stored here", name)
+		return nil, model.Fail(model.CodeJobEnded, "the archive %.80s is not stored here", name)
 	}
 	t.Loop.Lock()
 	defer t.Loop.Unlock()

@@ -6,15 +6,15 @@ import (
 	"os"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // NoteDevices turns the lists of devices among a class's variables into the choice that the core obeys. Only those
 // count of which the class, or the placement group that it creates, reserves some.
-func NoteDevices(o *raygo.Options) {
+func NoteDevices(o *model.Options) {
 	createsGroup := o.Request != nil && o.Request.Group != nil
 	if len(o.Env) == 0 || o.GPU == 0 && len(o.Custom) == 0 && !createsGroup {
 		return
@@ -24,7 +24,7 @@ func NoteDevices(o *raygo.Options) {
 	if createsGroup {
 		clear(o.Env) // no worker needs them
 	} else {
-		amounts := (&raygo.Bundle{GPU: o.GPU, Custom: o.Custom}).Amounts()
+		amounts := (&model.Bundle{GPU: o.GPU, Custom: o.Custom}).Amounts()
 		maps.DeleteFunc(lists, func(resource string, _ []string) bool { return amounts[resource] == 0 })
 	}
 	delete(o.Env, msg.DevicesVariable) // Env may be a copy of a worker's variables
@@ -34,13 +34,13 @@ func NoteDevices(o *raygo.Options) {
 	}
 	// Frameworks that deal out GPUs by themselves give each worker a list, and reserve either all of it or a token
 	// fraction. Such a worker counts from the beginning of its own list.
-	if n := len(lists[raygo.GPU]); n > 0 && o.GPU > 0 && (o.GPU < raygo.Unit || o.GPU == raygo.Quantity(n)*raygo.Unit) {
+	if n := len(lists[model.GPU]); n > 0 && o.GPU > 0 && (o.GPU < model.Unit || o.GPU == model.Quantity(n)*model.Unit) {
 		o.Env[devices.AsGivenVariable] = "1"
 	}
 }
 
 // variablesOfClass returns the variables that a class sets, with the env_vars of a Python class.
-func variablesOfClass(o *raygo.Options) map[string]string {
+func variablesOfClass(o *model.Options) map[string]string {
 	var python struct {
 		Vars map[string]string `json:"env_vars"`
 	}

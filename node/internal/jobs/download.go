@@ -11,9 +11,9 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/launch"
@@ -70,7 +70,7 @@ func (d *download) open(ctx context.Context, q *wire.ProgramAsk) (*launch.Progra
 	j, t := d.job, d.job.table
 	a, from, err := j.askForProgram(ctx, q)
 	if err != nil {
-		if remotes.FailedWith(err, raygo.CodeUnschedulable) {
+		if remotes.FailedWith(err, model.CodeUnschedulable) {
 			err = fmt.Errorf("%w: %w", errForGood, err)
 		}
 		return nil, "", fmt.Errorf("ask for the %s of job %s: %w", d.what, j.ID, err)
@@ -113,7 +113,7 @@ func (j *Job) askForProgram(ctx context.Context, q *wire.ProgramAsk) (a wire.Pro
 	err = mesh.ErrPeerGone
 	if from != "" && from != t.Self.ID && t.Mesh.IsLinked(from) {
 		err = t.Mesh.Ask(ctx, from, wire.OpProgram, q, &a)
-		if err == nil || remotes.FailedWith(err, raygo.CodeUnschedulable) {
+		if err == nil || remotes.FailedWith(err, model.CodeUnschedulable) {
 			return a, from, err
 		}
 	}

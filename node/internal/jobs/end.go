@@ -3,7 +3,7 @@ package jobs
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -128,10 +128,10 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 		delete(t.classes, cl)
 	}
 	t.Fetcher.EndJob(id)
-	why := raygo.Fail(raygo.CodeJobEnded, "the job was ended")
+	why := model.Fail(model.CodeJobEnded, "the job was ended")
 	switch {
 	case t.Loop.Stopped():
-		why = raygo.Fail(raygo.CodePeerDied, "the peer stopped")
+		why = model.Fail(model.CodePeerDied, "the peer stopped")
 	case j.HasLeft():
 		why = j.whyLeft()
 	}
@@ -144,7 +144,7 @@ func (t *Table) Done(e *msg.JobDone) *Job {
 }
 
 // Dismiss tells the drivers of a job that it is over here. The loop is held.
-func (j *Job) Dismiss(why *raygo.Failure) {
+func (j *Job) Dismiss(why *model.Failure) {
 	for _, d := range j.drivers {
 		d.Dismiss(why)
 	}

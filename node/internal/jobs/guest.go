@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -138,11 +138,11 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	if q.Platform == "" { // an owner that drains asks whether this peer has its own build
 		q.Platform = Platform
 		if unusable {
-			return nil, raygo.Fail(raygo.CodeUnschedulable, "this peer cannot run job %s", q.Job)
+			return nil, model.Fail(model.CodeUnschedulable, "this peer cannot run job %s", q.Job)
 		}
 	}
 	if lacksArchive {
-		return nil, raygo.Fail(raygo.CodeRefused, "the archives of job %s have not arrived yet", q.Job)
+		return nil, model.Fail(model.CodeRefused, "the archives of job %s have not arrived yet", q.Job)
 	}
 	if j == nil || j.Guest && j.cid.Load() == nil {
 		name := t.JobLogs.Program(q.Job)
@@ -150,7 +150,7 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 			q.Platform == Platform {
 			return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 		}
-		return nil, raygo.Fail(raygo.CodeJobEnded, "job %s is another peer's, and its program is not stored here",
+		return nil, model.Fail(model.CodeJobEnded, "job %s is another peer's, and its program is not stored here",
 			q.Job)
 	}
 	name := j.ProgramName(ctx)
@@ -163,10 +163,10 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	switch {
 	case name != "":
 	case j.PythonCode == nil && !slices.Contains(j.Platforms, q.Platform):
-		return nil, raygo.Fail(raygo.CodeUnschedulable,
+		return nil, model.Fail(model.CodeUnschedulable,
 			"there is no build of %s for %s; add one with: raygo run --platform %s", j.Binary, q.Platform, q.Platform)
 	default:
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s could not be stored", q.Job)
+		return nil, model.Fail(model.CodeRefused, "the program of job %s could not be stored", q.Job)
 	}
 	j.showUpload()
 	if own := j.cid.Load(); j.lentSize > 0 && name == *own {
@@ -174,7 +174,7 @@ func (t *Table) AnswerProgram(ctx context.Context, q *wire.ProgramAsk) (*wire.Pr
 	}
 	st, err := os.Stat(t.Programs.File(name))
 	if err != nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is no longer stored: %v", q.Job, err)
+		return nil, model.Fail(model.CodeRefused, "the program of job %s is no longer stored: %v", q.Job, err)
 	}
 	return &wire.ProgramAnswer{CID: name, Size: uint64(st.Size())}, nil
 }

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/hostnames"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/internal/raytoken"
 	"github.com/raygo/raygo/node/launch"
@@ -30,7 +30,7 @@ const Platform = runtime.GOOS + "/" + runtime.GOARCH
 type Job struct {
 	wire.JobInfo // what other peers are told of it
 
-	ID raygo.JobID
+	ID model.JobID
 	// Guest says that another peer owned the job when it was opened here. It stays set if this peer
 	// takes the job over.
 	Guest bool
@@ -127,7 +127,7 @@ type Driver interface {
 	// Show sends it lines of output. If it is far behind, they are dropped and counted.
 	Show(*ipc.Log)
 	// Dismiss tells it that the job is over at this peer.
-	Dismiss(why *raygo.Failure)
+	Dismiss(why *model.Failure)
 	// ForgetObjects tells it that its pins and drafts go with the job's arena.
 	ForgetObjects()
 }
@@ -136,7 +136,7 @@ type Driver interface {
 // with Discard. sent is the program that came with the Hello, or nil.
 func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) {
 	if err := h.CheckInvocation(); err != nil {
-		return nil, raygo.Fail(raygo.CodeRefused, "%v", err)
+		return nil, model.Fail(model.CodeRefused, "%v", err)
 	}
 	prog, err := openProgram(sent, pid, h.Python)
 	if err != nil {
@@ -219,7 +219,7 @@ func openDescriptor(pid, fd int) (*launch.Program, error) {
 }
 
 // Attach adds a driver to the job. The first call on a job from NewJob starts that job. The loop is held.
-func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
+func (j *Job) Attach(d Driver, proc model.ProcID, expire time.Duration) {
 	t := j.table
 	if t.running[j.ID] != nil {
 		j.Join(d, proc)
@@ -242,7 +242,7 @@ func (j *Job) Attach(d Driver, proc raygo.ProcID, expire time.Duration) {
 }
 
 // Join adds a driver to a job that runs, without taking it for the job's program. The loop is held.
-func (j *Job) Join(d Driver, proc raygo.ProcID) {
+func (j *Job) Join(d Driver, proc model.ProcID) {
 	j.drivers = append(j.drivers, d)
 	j.table.Loop.Step(&msg.JobAttached{Job: j.ID, Driver: proc})
 	j.askForOutput()
@@ -284,7 +284,7 @@ func (j *Job) Row(v *sched.JobView) ipc.JobRow {
 }
 
 // RowOf describes a job that need not run here.
-func (t *Table) RowOf(id raygo.JobID, info *wire.JobInfo, v *sched.JobView) ipc.JobRow {
+func (t *Table) RowOf(id model.JobID, info *wire.JobInfo, v *sched.JobView) ipc.JobRow {
 	r := ipc.JobRow{
 		JobID: id.String(), Name: info.Name, State: ipc.JobRunning, Program: info.Binary, PID: info.PID,
 		Started: time.Unix(0, info.Started), PeerID: t.Self.ID, Tasks: v.Pending + v.Finished + v.Failed,

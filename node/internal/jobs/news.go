@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -90,7 +90,7 @@ func (t *Table) Hear(peer string, news *wire.JobNews) error {
 		return err
 	}
 	if !isEnd(g.State) || len(g.Reason) > ipc.MaxReason {
-		return raygo.Fail(raygo.CodeRefused, "this is not how a program ends")
+		return model.Fail(model.CodeRefused, "this is not how a program ends")
 	}
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
@@ -114,7 +114,7 @@ func (t *Table) hearEnd(peer string, news *wire.JobNews) error {
 		decoded = ipc.Unmarshal(news.Row, &row) == nil
 	}
 	if !decoded || row.JobID != news.Job.String() || row.PeerID != peer || !isEnd(row.State) {
-		return raygo.Fail(raygo.CodeRefused, "this is not the last row of a job of peer %s", peer)
+		return model.Fail(model.CodeRefused, "this is not the last row of a job of peer %s", peer)
 	}
 	t.Book.EndedElsewhere(row)
 	return nil

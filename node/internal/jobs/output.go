@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -35,7 +35,7 @@ func (j *Job) ShowInventory(i *ipc.Inventory) {
 func (j *Job) showsWarnings() bool { return j.Logs || j.Script != nil }
 
 // Warn shows a warning to the job's drivers, and logs it. A hint is only shown. The loop is held.
-func (t *Table) Warn(id raygo.JobID, text string, hint bool) {
+func (t *Table) Warn(id model.JobID, text string, hint bool) {
 	if !hint {
 		t.Logger.Warn(text, "job", id)
 	}
@@ -60,10 +60,10 @@ func (j *Job) Summarize(text string, now bool) {
 }
 
 // Listeners counts, for each job that is open here, its drivers and the peers that read its output.
-func (t *Table) Listeners() map[raygo.JobID]int {
+func (t *Table) Listeners() map[model.JobID]int {
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
-	counts := map[raygo.JobID]int{}
+	counts := map[model.JobID]int{}
 	for id, j := range t.running {
 		counts[id] = len(j.drivers) + len(j.readers)
 	}
@@ -72,7 +72,7 @@ func (t *Table) Listeners() map[raygo.JobID]int {
 
 // WarnOfPeer tells a job's drivers, wherever they run, what is wrong with this peer. text follows the peer's name.
 // With callersToo it also tells the drivers of other jobs that call its actors.
-func (t *Table) WarnOfPeer(id raygo.JobID, text string, callersToo bool) {
+func (t *Table) WarnOfPeer(id model.JobID, text string, callersToo bool) {
 	l := &ipc.Log{
 		Peer: t.Self.ID, Warning: true, ForCallers: callersToo, Lines: []string{"peer " + t.Self.ID + " " + text},
 	}

@@ -3,7 +3,7 @@ package jobs
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -59,14 +59,14 @@ func (t *Table) Left(e *msg.JobLeft) {
 
 // whyLeft is what the programs here are told of a job that has left. Only a detached job can be attached to
 // again.
-func (j *Job) whyLeft() *raygo.Failure {
+func (j *Job) whyLeft() *model.Failure {
 	if j.Detached || j.Guest {
 		return NotKnownYet(j.ID, j.end.Reason)
 	}
-	return raygo.Fail(raygo.CodePeerDied, "this program has lost its job %s: %s", j.ID, j.end.Reason)
+	return model.Fail(model.CodePeerDied, "this program has lost its job %s: %s", j.ID, j.end.Reason)
 }
 
 // NotKnownYet is the answer about a detached job while nobody can say whether it goes on.
-func NotKnownYet(id raygo.JobID, why string) *raygo.Failure {
-	return raygo.Fail(raygo.CodeNotKnownYet, "the state of job %s is not known yet: %s", id, why)
+func NotKnownYet(id model.JobID, why string) *model.Failure {
+	return model.Fail(model.CodeNotKnownYet, "the state of job %s is not known yet: %s", id, why)
 }

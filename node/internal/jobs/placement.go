@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -20,11 +20,11 @@ func (j *Job) Belongs() *msg.JobBelongs {
 
 // PlaceScript gives the class of a script the resources and the peers that it was submitted for. Both are
 // ordinary options, so any later owner and the scaler obey them. The loop is held.
-func (t *Table) PlaceScript(s *ipc.Script, o *raygo.Options) {
+func (t *Table) PlaceScript(s *ipc.Script, o *model.Options) {
 	o.CPU, o.GPU, o.Memory, o.Custom = max(o.CPU, s.CPU), max(o.GPU, s.GPU), max(o.Memory, s.Memory), s.Custom
-	if o.Strategy.Kind == raygo.StrategyDefault {
+	if o.Strategy.Kind == model.StrategyDefault {
 		selector := scriptSelector(s, t.Self.ID, t.Remotes.Peers())
-		o.Strategy = raygo.Strategy{Kind: raygo.StrategyLabels, Selector: selector}
+		o.Strategy = model.Strategy{Kind: model.StrategyLabels, Selector: selector}
 	}
 }
 
@@ -38,7 +38,7 @@ func scriptSelector(s *ipc.Script, self string, peers []msg.PeerUp) string {
 		last = []string{self}
 	}
 	for _, p := range peers {
-		computes := p.Totals[raygo.CPU] > 0
+		computes := p.Totals[model.CPU] > 0
 		switch {
 		case p.Transient && !computes: // the machine of raygo up
 			never = append(never, p.Peer)

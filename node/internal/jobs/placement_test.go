@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestPeersAreRankedForAScript(t *testing.T) {
-	cpu := map[string]raygo.Quantity{raygo.CPU: raygo.Unit}
+	cpu := map[string]model.Quantity{model.CPU: model.Unit}
 	peers := []msg.PeerUp{
 		{Peer: "good", Totals: cpu},
 		{Peer: "relay"},

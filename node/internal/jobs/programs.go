@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/objects"
@@ -165,7 +165,7 @@ func (j *Job) ProgramName(ctx context.Context) string {
 
 // ProgramOf finds the kept program of a job, running or ended. It waits for a copy that is
 // still being made.
-func (t *Table) ProgramOf(ctx context.Context, id raygo.JobID) (path, cid string) {
+func (t *Table) ProgramOf(ctx context.Context, id model.JobID) (path, cid string) {
 	t.Loop.Lock()
 	j := cmp.Or(t.running[id], t.keeping[id])
 	t.Loop.Unlock()

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
@@ -42,14 +42,14 @@ func (j *Job) BareRow() ipc.JobRow {
 // scriptEnded ends a job that this peer owns, as its script did. The loop is held.
 func (j *Job) scriptEnded(result *msg.Value) {
 	// A client is about to hand the job over, and what it recorded would leave with it.
-	if j.Owner() != "" || j.end != nil || j.programEnd != nil || j.table.Client || result.Code == raygo.CodeJobEnded {
+	if j.Owner() != "" || j.end != nil || j.programEnd != nil || j.table.Client || result.Code == model.CodeJobEnded {
 		return
 	}
-	var failure *raygo.Failure
+	var failure *model.Failure
 	if result.Kind == msg.Failed {
 		failure = result.Failure
 		if failure == nil && ipc.Unmarshal(result.Bytes, &failure) != nil || failure == nil {
-			failure = raygo.Fail(result.Code, "its failure cannot be read")
+			failure = model.Fail(result.Code, "its failure cannot be read")
 		}
 	}
 	j.table.Loop.Later(j.programEnded(ipc.ScriptEnd(failure)))

@@ -3,7 +3,7 @@ package jobs
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 )
 
@@ -29,7 +29,7 @@ func (j *Job) setSecrets(secrets []string) {
 }
 
 // SecretsFor returns the secrets of a job that another member may have. A peer has only those of its own user.
-func (t *Table) SecretsFor(asker member.Caller, id raygo.JobID) ([]string, error) {
+func (t *Table) SecretsFor(asker member.Caller, id model.JobID) ([]string, error) {
 	if !t.Self.Caller().SharesSecretsWith(asker) {
 		return nil, nil
 	}

@@ -28,7 +28,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/disk"
@@ -65,7 +65,7 @@ type Config struct {
 	Simulated        bool          // every job runs the current binary
 
 	// NewID gives the ID of a job that begins at this peer.
-	NewID func() raygo.JobID
+	NewID func() model.JobID
 
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
@@ -86,9 +86,9 @@ type Table struct {
 	archives prometheus.Gauge
 
 	// The loop guards the rest.
-	running map[raygo.JobID]*Job
+	running map[model.JobID]*Job
 	// keeping has the jobs whose programs are still being copied, even if they have ended.
-	keeping map[raygo.JobID]*Job
+	keeping map[model.JobID]*Job
 	// classes has the classes of all running jobs, whose numbers are unique at this peer.
 	classes map[msg.ClassID]*history.Class
 	// nextClass is the number that newClassID gave out last.
@@ -100,7 +100,7 @@ type Table struct {
 // New makes an empty table.
 func New(cfg Config) *Table {
 	t := &Table{
-		Config: cfg, running: map[raygo.JobID]*Job{}, keeping: map[raygo.JobID]*Job{},
+		Config: cfg, running: map[model.JobID]*Job{}, keeping: map[model.JobID]*Job{},
 		classes: map[msg.ClassID]*history.Class{},
 		taken: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "raygo_jobs_taken_over_total", Help: "Jobs that this peer took over after their owner was lost.",
@@ -114,10 +114,10 @@ func New(cfg Config) *Table {
 }
 
 // Get returns a running job, or nil. The loop is held.
-func (t *Table) Get(id raygo.JobID) *Job { return t.running[id] }
+func (t *Table) Get(id model.JobID) *Job { return t.running[id] }
 
 // Find returns a running job, or nil. The loop must not be held.
-func (t *Table) Find(id raygo.JobID) *Job {
+func (t *Table) Find(id model.JobID) *Job {
 	t.Loop.Lock()
 	defer t.Loop.Unlock()
 	return t.running[id]
@@ -128,14 +128,14 @@ func (t *Table) All() iter.Seq[*Job] { return maps.Values(t.running) }
 
 // AttemptEnded records the end of an attempt. The loop is held.
 func (t *Table) AttemptEnded(e *msg.Ended) {
-	if e.Failure.Code == raygo.CodeJobEnded {
+	if e.Failure.Code == model.CodeJobEnded {
 		if j := t.running[e.Job]; j != nil && j.HasLeft() { // the task goes on with its job
 			return
 		}
 	}
 	if e.Peer == "" {
 		t.endedHere++
-		if e.State == raygo.Failed {
+		if e.State == model.Failed {
 			t.failedHere++
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"maps"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -33,9 +33,9 @@ type Config struct {
 	Fetcher  *fetch.Fetcher
 	Programs *programs.Dir
 	// ProgramOf returns the CID of a running job's program, or "". It is called without the loop.
-	ProgramOf func(raygo.JobID) string
+	ProgramOf func(model.JobID) string
 	// SecretsOf returns the secret variables of a running job. It is called without the loop.
-	SecretsOf func(raygo.JobID) []string
+	SecretsOf func(model.JobID) []string
 	Logger    *slog.Logger
 	// Disk is told of writes that fail.
 	Disk *disk.Monitor
@@ -49,17 +49,17 @@ type Store struct {
 	wake chan struct{}
 	buf  []byte // Run's, for the record that it writes
 	// failed has the last write of each log that is not stored yet. Run owns it.
-	failed map[raygo.JobID]*failedWrite
+	failed map[model.JobID]*failedWrite
 
 	// refused has the jobs whose logs are of a later release, or cannot be read for now. Their files
 	// stay as they are, even if this peer is given the job again. It does not change after Open.
-	refused map[raygo.JobID]error
+	refused map[model.JobID]error
 
 	queue []*msg.WriteLog // guarded by the loop; a log has one write under way at most
 }
 
 // New makes a store. It does not touch the disk before Open.
-func New(cfg Config) *Store { return &Store{Config: cfg, failed: map[raygo.JobID]*failedWrite{}} }
+func New(cfg Config) *Store { return &Store{Config: cfg, failed: map[model.JobID]*failedWrite{}} }
 
 // Open gives the core the logs that an earlier run left. It leaves out one that cannot be read:
 // the job's other peers then replace this one.
@@ -72,7 +72,7 @@ func (s *Store) Open() error {
 		return fmt.Errorf("open the logs of detached jobs: %w; use --job-log off to run without them", err)
 	}
 	s.dir, s.wake = dir, make(chan struct{}, 1)
-	s.refused = map[raygo.JobID]error{}
+	s.refused = map[model.JobID]error{}
 	for _, id := range jobs {
 		found, err := s.read(id)
 		if err != nil {
@@ -103,13 +103,13 @@ func (s *Store) Open() error {
 	return nil
 }
 
-func (s *Store) loadObjects(id raygo.JobID) {
+func (s *Store) loadObjects(id model.JobID) {
 	if err := s.Objects.Load(id); err != nil {
 		s.Logger.Error("read the saved objects of a detached job", "job", id, "err", err)
 	}
 }
 
-func (s *Store) read(id raygo.JobID) (*msg.LogFound, error) {
+func (s *Store) read(id model.JobID) (*msg.LogFound, error) {
 	records, err := s.dir.ReadIf(id, knownRules)
 	found := &msg.LogFound{Job: id, Records: make([]replica.Record, len(records)), Short: s.dir.MayBeShort(id)}
 	for i := 0; i < len(records) && err == nil; i++ {
@@ -161,7 +161,7 @@ func (s *Store) Save(e *msg.Save) {
 }
 
 // NoteProgram remembers which kept program is a detached job's.
-func (s *Store) NoteProgram(id raygo.JobID, name string) {
+func (s *Store) NoteProgram(id model.JobID, name string) {
 	if s.dir == nil || name == "" {
 		return
 	}
@@ -173,11 +173,11 @@ func (s *Store) NoteProgram(id raygo.JobID, name string) {
 }
 
 // Program returns what NoteProgram was told of a job, in this run or an earlier one, or "".
-func (s *Store) Program(id raygo.JobID) string { return s.dir.Program(id) }
+func (s *Store) Program(id model.JobID) string { return s.dir.Program(id) }
 
 // NoteSecrets stores a job's secret variables beside its log, if it has one here. A log that begins later gets them
 // from SecretsOf.
-func (s *Store) NoteSecrets(id raygo.JobID, secrets []string) {
+func (s *Store) NoteSecrets(id model.JobID, secrets []string) {
 	write := func() error { return s.dir.SetSecrets(id, secrets) }
 	if err := write(); err != nil {
 		s.Disk.Retry(disk.Subject{
@@ -187,13 +187,13 @@ func (s *Store) NoteSecrets(id raygo.JobID, secrets []string) {
 }
 
 // Secrets returns what NoteSecrets has stored, in this run or an earlier one.
-func (s *Store) Secrets(id raygo.JobID) ([]string, error) { return s.dir.Secrets(id) }
+func (s *Store) Secrets(id model.JobID) ([]string, error) { return s.dir.Secrets(id) }
 
 // NeededPrograms names the programs of the jobs that have a log here.
 func (s *Store) NeededPrograms(now time.Time) ([]string, error) { return s.dir.Programs(now) }
 
 // Refused says why this peer cannot use the log that it has of a job, or is nil.
-func (s *Store) Refused(id raygo.JobID) error { return s.refused[id] }
+func (s *Store) Refused(id model.JobID) error { return s.refused[id] }
 
 // AllRefused is Refused for all jobs.
-func (s *Store) AllRefused() map[raygo.JobID]error { return maps.Clone(s.refused) }
+func (s *Store) AllRefused() map[model.JobID]error { return maps.Clone(s.refused) }

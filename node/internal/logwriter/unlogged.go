@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -21,12 +21,12 @@ const (
 
 // keepsObjects reports whether the files that an earlier run has left of a job are of use, and loads those
 // without a log. Large ones are left over from a log that was being deleted.
-func (s *Store) keepsObjects(job raygo.JobID) bool {
+func (s *Store) keepsObjects(job model.JobID) bool {
 	if s.dir.Has(job) {
 		return true
 	}
 	s.loadObjects(job)
-	return slices.ContainsFunc(s.Objects.List(job), func(id raygo.ObjectID) bool {
+	return slices.ContainsFunc(s.Objects.List(job), func(id model.ObjectID) bool {
 		m, _ := s.Objects.Manifest(id)
 		return msg.IsMedium(m.Size)
 	})

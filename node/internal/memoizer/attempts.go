@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/objects"
@@ -22,7 +22,7 @@ const minSweep = 1024
 // Attempts has the lasting calls that one worker was given. The zero value is ready for use.
 type Attempts struct {
 	mu    sync.Mutex // guards the rest
-	calls map[raygo.TaskID]*lastingCall
+	calls map[model.TaskID]*lastingCall
 	// note is the worker's latest.
 	note *ipc.MemoNote
 	// kept is the length of calls after the last sweep.
@@ -42,10 +42,10 @@ func (c *Cache) Begin(a *Attempts, j *jobs.Job, class *ipc.Class, e *msg.Execute
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.calls == nil {
-		a.calls = map[raygo.TaskID]*lastingCall{}
+		a.calls = map[model.TaskID]*lastingCall{}
 	}
 	if len(a.calls) > max(minSweep, 2*a.kept) { // A worker gives calls back without a result.
-		maps.DeleteFunc(a.calls, func(id raygo.TaskID, _ *lastingCall) bool {
+		maps.DeleteFunc(a.calls, func(id model.TaskID, _ *lastingCall) bool {
 			_, isUnfinished := c.Loop.Core().Task(id)
 			return !isUnfinished
 		})
@@ -69,7 +69,7 @@ func (c *Cache) End(a *Attempts, r *msg.Result) {
 	delete(a.calls, r.Task)
 	a.note = nil
 	a.mu.Unlock()
-	if call == nil || r.Status != raygo.StatusOK || len(r.Outcomes) != 1 || r.Outcomes[0].Value.IsConfirmation() {
+	if call == nil || r.Status != model.StatusOK || len(r.Outcomes) != 1 || r.Outcomes[0].Value.IsConfirmation() {
 		return
 	}
 	switch {

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
@@ -44,7 +44,7 @@ type Cache struct {
 	Config
 	table *memo.Table // guarded by the loop
 	// states has the jobs that have made lasting calls. The loop guards it.
-	states map[raygo.JobID]*jobState
+	states map[model.JobID]*jobState
 	// loading is a semaphore of maxLoads.
 	loading *semaphore.Weighted
 	// hung counts the uses of the disk that were given up, and have not returned yet.
@@ -57,7 +57,7 @@ type Cache struct {
 // New makes an empty cache.
 func New(cfg Config) *Cache {
 	return &Cache{
-		Config: cfg, table: memo.New(), states: map[raygo.JobID]*jobState{}, loading: semaphore.NewWeighted(maxLoads),
+		Config: cfg, table: memo.New(), states: map[model.JobID]*jobState{}, loading: semaphore.NewWeighted(maxLoads),
 	}
 }
 
@@ -95,7 +95,7 @@ func (c *Cache) lookUpInMemory(j *jobs.Job, class *ipc.Class, args []ipc.Arg, e 
 			c.Logger.Warn("a memoized call runs, because an argument cannot be compared", "task", e.Task, "err", err)
 		}
 		key, ok := call.Key(c.Loop.Context(), names)
-		exists := func(id raygo.ObjectID) bool { _, ok := c.Loop.Core().Object(id); return ok }
+		exists := func(id model.ObjectID) bool { _, ok := c.Loop.Core().Object(id); return ok }
 		c.Loop.Turn(func() {
 			if ok {
 				answer.Value = c.table.Find(e.Task, key, exists)
@@ -151,7 +151,7 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 		return
 	}
 	var rest []wire.Memo
-	c.table.Of(j.ID, func(task raygo.TaskID, key memo.Key, v msg.Value) {
+	c.table.Of(j.ID, func(task model.TaskID, key memo.Key, v msg.Value) {
 		rest = append(rest, wire.Memo{Task: task, Key: key, Value: v})
 	})
 	send := func() { // as many as the link has room for
@@ -195,7 +195,7 @@ func (c *Cache) Rejoined(peer string, m *msg.Rejoin) {
 // sender.
 func (c *Cache) Receive(from string, body []byte) {
 	var m wire.Memo
-	if wire.Decoded(body, &m) != nil || len(m.Value.Bytes) > raygo.InlineLimit {
+	if wire.Decoded(body, &m) != nil || len(m.Value.Bytes) > model.InlineLimit {
 		return
 	}
 	c.Loop.Lock()
@@ -206,7 +206,7 @@ func (c *Cache) Receive(from string, body []byte) {
 }
 
 // EndJob forgets a job's calls whose results were still awaited. The loop is held.
-func (c *Cache) EndJob(id raygo.JobID) {
+func (c *Cache) EndJob(id model.JobID) {
 	c.table.EndJob(id)
 	if s := c.states[id]; s != nil {
 		s.search.waiting = nil

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
@@ -245,7 +245,7 @@ func (l *lookup) take(peer string, hit wire.CacheHit) {
 		}
 	case hit.CID != "":
 		l.holders = append(l.holders, holder{peer, hit})
-	case hit.Size == uint64(len(hit.Bytes)) && hit.Size <= raygo.InlineLimit:
+	case hit.Size == uint64(len(hit.Bytes)) && hit.Size <= model.InlineLimit:
 		l.answer.Value = msg.Value{Kind: msg.Inline, Format: hit.Format, Bytes: hit.Bytes, Size: hit.Size}
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/memo"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -79,7 +79,7 @@ func (c *Cache) loadFor(ctx context.Context, owner string, load *wire.CacheLoad)
 			return c.loadHere(ctx, j.User(), load)
 		}
 		if !beat.Sleep(opening, openPoll) {
-			return raygo.Fail(raygo.CodeNotYours, "peer %s has not opened job %s here", owner, load.Task.Job())
+			return model.Fail(model.CodeNotYours, "peer %s has not opened job %s here", owner, load.Task.Job())
 		}
 	}
 }
@@ -105,7 +105,7 @@ func (c *Cache) open(user string, key wire.CacheKey, cid string) (*memo.Result, 
 }
 
 // store makes a task's result of a cached one.
-func (c *Cache) store(ctx context.Context, task raygo.TaskID, r *memo.Result) error {
+func (c *Cache) store(ctx context.Context, task model.TaskID, r *memo.Result) error {
 	draft, size := c.Store.Draft(task.Job()), r.Manifest.Size
 	if _, err := c.Store.Alloc(ctx, draft, size); err != nil {
 		return err

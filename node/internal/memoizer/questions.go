@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -30,7 +30,7 @@ func (c *Cache) AnswerPeer(ctx context.Context, from string, body []byte) ([]byt
 	// As with the users of jobs, only peers and holders of the cluster's key may speak for others.
 	asker := c.Mesh.CallerAt(from)
 	if c.Mesh.RoleOf(from) != member.RolePeer && !asker.HasKey && (asker.Identity == "" || asker.User() != ask.User) {
-		return nil, raygo.Fail(raygo.CodeNotYours, "the cached results of %q belong to another user", ask.User)
+		return nil, model.Fail(model.CodeNotYours, "the cached results of %q belong to another user", ask.User)
 	}
 	switch {
 	case ask.Load != nil:
@@ -93,7 +93,7 @@ func (c *Cache) findOne(ask *wire.CacheAsk, key wire.CacheKey) (hit wire.CacheHi
 	if err == nil {
 		defer r.Close()
 		hit = wire.CacheHit{Format: r.Format, Size: r.Manifest.Size, Conditions: r.Conditions}
-		if hit.Size <= raygo.InlineLimit {
+		if hit.Size <= model.InlineLimit {
 			hit.Bytes, err = r.Block(0)
 		} else {
 			hit.CID = r.Manifest.CID().String()

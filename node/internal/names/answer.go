@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
 )
@@ -17,22 +17,22 @@ func (s *Service) Answer(ctx context.Context, from string, q *wire.NameAsk) (*wi
 	}
 	switch {
 	case s.isClient(from) && (q.User != s.Mesh.CallerAt(from).User() || !q.All && q.Step != wire.NameFind):
-		return nil, raygo.Fail(raygo.CodeNotYours, "a client may ask only about the names of its own user")
+		return nil, model.Fail(model.CodeNotYours, "a client may ask only about the names of its own user")
 	case !q.All:
 		return s.answer(q), nil
 	case s.Client:
-		return nil, raygo.Fail(raygo.CodeRefused, "a client does not ask for others")
+		return nil, model.Fail(model.CodeRefused, "a client does not ask for others")
 	}
 	q.All = false
 	var found []wire.NamedActor
 	var err error
 	switch {
 	case q.Step == wire.NameEnd:
-		err = s.end(ctx, q.Actor, raygo.Request{Op: q.Op}, q.User)
+		err = s.end(ctx, q.Actor, model.Request{Op: q.Op}, q.User)
 	case q.Step == wire.NameList:
-		found, err = s.list(ctx, raygo.JobID{}, q)
+		found, err = s.list(ctx, model.JobID{}, q)
 	case !q.ID.IsZero():
-		found, _, err = s.groupWithID(ctx, raygo.JobID{}, q, "")
+		found, _, err = s.groupWithID(ctx, model.JobID{}, q, "")
 	}
 	return &wire.NameAnswer{Actors: found}, err
 }
@@ -89,7 +89,7 @@ func (s *Service) addActors(a *wire.NameAnswer, q *wire.NameAsk, actors []sched.
 
 // isHere reports whether this peer owns the job of an actor or a group. If not, it adds to a who has to be asked, or
 // that nobody can be.
-func (s *Service) isHere(a *wire.NameAnswer, id raygo.TaskID, owner string) bool {
+func (s *Service) isHere(a *wire.NameAnswer, id model.TaskID, owner string) bool {
 	switch {
 	case owner == "":
 		a.Unsure = fmt.Sprintf("it was last held by job %s, whose owner is unreachable", id.Job())

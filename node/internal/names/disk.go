@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/joblog"
@@ -22,8 +22,8 @@ import (
 // The directory has two files in the layout of a job's log, under these IDs. The first record of each begins
 // with a line that names the directory's version.
 var (
-	charterFile = raygo.JobID{1}
-	logFile     = raygo.JobID{2}
+	charterFile = model.JobID{1}
+	logFile     = model.JobID{2}
 )
 
 const fileKind = "directory"
@@ -74,7 +74,7 @@ func (d *files) read(start *msg.DirectoryStart) {
 }
 
 // readFile decodes one of the two files into start.
-func (d *files) readFile(id raygo.JobID, start *msg.DirectoryStart) error {
+func (d *files) readFile(id model.JobID, start *msg.DirectoryStart) error {
 	var first []byte
 	records, err := d.dir.ReadIf(id, func(b []byte) (err error) {
 		first, err = format.Body(d.path, b, fileKind, msg.DirectoryVersion)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
@@ -13,9 +13,9 @@ import (
 
 // End kills or restarts an actor of another job of the same user, or removes its placement group. A client that
 // shares the names of a job and has no right to attach to it lets a peer do that.
-func (s *Service) End(ctx context.Context, j *jobs.Job, id raygo.TaskID, op raygo.Op) error {
-	err := s.end(ctx, id, raygo.Request{Op: op}, j.User(), j.FormerUser)
-	if !s.Client || !j.ByKey || !remotes.FailedWith(err, raygo.CodeNotYours) {
+func (s *Service) End(ctx context.Context, j *jobs.Job, id model.TaskID, op model.Op) error {
+	err := s.end(ctx, id, model.Request{Op: op}, j.User(), j.FormerUser)
+	if !s.Client || !j.ByKey || !remotes.FailedWith(err, model.CodeNotYours) {
 		return err
 	}
 	w, cancel := s.begin(ctx, j.ID, fmt.Sprintf("whether %s has ended", id))
@@ -25,12 +25,12 @@ func (s *Service) End(ctx context.Context, j *jobs.Job, id raygo.TaskID, op rayg
 }
 
 // end attaches to the job of an actor or a group as one of users, and makes the request there.
-func (s *Service) end(ctx context.Context, id raygo.TaskID, r raygo.Request, users ...string) error {
+func (s *Service) end(ctx context.Context, id model.TaskID, r model.Request, users ...string) error {
 	switch r.Op {
-	case raygo.OpRemoveGroup:
+	case model.OpRemoveGroup:
 		return gateway.RemoveGroup(ctx, s.GuestOf(users...), id)
-	case raygo.OpKillActor, raygo.OpRestartActor:
+	case model.OpKillActor, model.OpRestartActor:
 		return gateway.Kill(ctx, s.GuestOf(users...), id, r)
 	}
-	return raygo.Fail(raygo.CodeRefused, "request %d ends no actor and no placement group", r.Op)
+	return model.Fail(model.CodeRefused, "request %d ends no actor and no placement group", r.Op)
 }

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -19,19 +19,19 @@ import (
 const watchPause = time.Second
 
 // FindGroup returns the placement group of the job's user that has an ID, or nil if that is removed.
-func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, id raygo.TaskID) (*msg.NameHolder, error) {
+func (s *Service) FindGroup(ctx context.Context, j *jobs.Job, id model.TaskID) (*msg.NameHolder, error) {
 	found, _, err := s.groupWithID(ctx, j.ID, askForGroup(j, id), "")
 	return holderOf(found), err
 }
 
 // askForGroup returns the question for the placement group with an ID, on behalf of a job's user.
-func askForGroup(j *jobs.Job, id raygo.TaskID) *wire.NameAsk {
+func askForGroup(j *jobs.Job, id model.TaskID) *wire.NameAsk {
 	return &wire.NameAsk{Step: wire.NameFind, User: j.User(), FormerUser: j.FormerUser, Group: true, ID: id}
 }
 
 // groupWithID finds one group or none, and the owner of its job. If last names the owner that an earlier call found,
 // that peer is asked first.
-func (s *Service) groupWithID(ctx context.Context, job raygo.JobID, q *wire.NameAsk, last string) (
+func (s *Service) groupWithID(ctx context.Context, job model.JobID, q *wire.NameAsk, last string) (
 	found []wire.NamedActor, owner string, err error,
 ) {
 	w, cancel := s.begin(ctx, job, fmt.Sprint("what became of placement group ", q.ID))
@@ -90,7 +90,7 @@ func (s *Service) watch(e *msg.WatchGroup) {
 	s.Loop.Go(func() {
 		ctx, last := s.Loop.Context(), ""
 		for pause := firstPause; ; pause = backoff.Next(pause, firstPause, watchPause) {
-			found, owner, err := s.groupWithID(ctx, raygo.JobID{}, q, last)
+			found, owner, err := s.groupWithID(ctx, model.JobID{}, q, last)
 			last = owner
 			wanted := s.saw(what, found, err)
 			if !wanted {

@@ -3,7 +3,7 @@ package names
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -13,14 +13,14 @@ import (
 
 // jobName is a name as one job has or claims it.
 type jobName struct {
-	job raygo.JobID
+	job model.JobID
 	key msg.Key
 }
 
 // held lists the names with a namespace that one job uses, or all jobs if the ID is zero. It sees
 // the jobs that this peer owns or has a copy of.
-func (s *Service) held(job raygo.JobID) (names []msg.ReportedName) {
-	add := func(id raygo.TaskID, info []byte, k msg.Key) {
+func (s *Service) held(job model.JobID) (names []msg.ReportedName) {
+	add := func(id model.TaskID, info []byte, k msg.Key) {
 		if k.Namespace != "" && (job.IsZero() || id.Job() == job) {
 			k.User = s.userOf(id, info)
 			names = append(names, msg.ReportedName{Key: k, Holder: id})
@@ -36,14 +36,14 @@ func (s *Service) held(job raygo.JobID) (names []msg.ReportedName) {
 }
 
 // reportJob lets the directory follow a job's names to its new owner and followers.
-func (s *Service) reportJob(job raygo.JobID) {
+func (s *Service) reportJob(job model.JobID) {
 	if names := s.held(job); len(names) > 0 {
 		s.Loop.Later(&msg.NameReport{Names: names})
 	}
 }
 
 // logsOf lists the jobs whose logs this peer keeps for an owner, or for any if that is "".
-func (s *Service) logsOf(owner string) (jobs []raygo.JobID) {
+func (s *Service) logsOf(owner string) (jobs []model.JobID) {
 	for _, log := range s.Loop.Core().Logs() {
 		if owner == "" || log.Owner == owner {
 			jobs = append(jobs, log.Job)
@@ -61,7 +61,7 @@ func (s *Service) LinkDown(peer string) {
 }
 
 // reportEnd lets the directory forget a name, so that the next claim does not depend on this peer.
-func (s *Service) reportEnd(id raygo.TaskID, k msg.Key) {
+func (s *Service) reportEnd(id model.TaskID, k msg.Key) {
 	if j := s.Jobs.Get(id.Job()); j != nil && k.Name != "" && k.Namespace != "" {
 		k.User = j.User()
 		s.Loop.Later(&msg.NameReport{Names: []msg.ReportedName{{Key: k, Holder: id, Ended: true}}})
@@ -85,7 +85,7 @@ func (s *Service) check(c *msg.NameCheck) *msg.NameChecked {
 
 // peersOf lists a job's owner and the peers with its log, as far as this one knows them. It reports whether
 // this one has the log.
-func (s *Service) peersOf(job raygo.JobID) (peers []string, hasLog bool) {
+func (s *Service) peersOf(job model.JobID) (peers []string, hasLog bool) {
 	add := func(more ...string) {
 		for _, peer := range more {
 			if peer != "" && !slices.Contains(peers, peer) {
@@ -109,7 +109,7 @@ func (s *Service) peersOf(job raygo.JobID) (peers []string, hasLog bool) {
 }
 
 // Keepers lists a job's owner and the peers with its log, as far as this one knows them. It takes the loop.
-func (s *Service) Keepers(job raygo.JobID) []string {
+func (s *Service) Keepers(job model.JobID) []string {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	peers, _ := s.peersOf(job)
@@ -124,7 +124,7 @@ func (s *Service) ownerOf(j *jobs.Job) string {
 }
 
 // userOf returns the user of an actor or a group, given the description of its job.
-func (s *Service) userOf(id raygo.TaskID, described []byte) string {
+func (s *Service) userOf(id model.TaskID, described []byte) string {
 	if j := s.Jobs.Get(id.Job()); j != nil {
 		return j.User()
 	}
@@ -144,9 +144,9 @@ func (s *Service) endHolder(e *msg.NameLost) {
 	s.Logger.Warn(kindOf(k)+" is ended: its name was given to another while its peer was cut off",
 		"id", id, "namespace", k.Namespace, "name", k.Name, "other", e.To, "fence", e.Fence)
 	s.Loop.Go(func() {
-		r := raygo.Request{Op: raygo.OpKillActor, Name: k.Name}
+		r := model.Request{Op: model.OpKillActor, Name: k.Name}
 		if k.Kind == msg.GroupKey {
-			r = raygo.Request{Op: raygo.OpRemoveGroup}
+			r = model.Request{Op: model.OpRemoveGroup}
 		}
 		if err := s.end(s.Loop.Context(), id, r, k.User); err != nil {
 			s.Logger.Warn("end "+kindOf(k)+" that has lost its name", "id", id, "err", err)

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched/msg"
@@ -35,7 +35,7 @@ func (s *Service) Find(ctx context.Context, j *jobs.Job, k msg.Key) (*msg.NameHo
 	return s.find(ctx, j.ID, k)
 }
 
-func (s *Service) find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.NameHolder, error) {
+func (s *Service) find(ctx context.Context, job model.JobID, k msg.Key) (*msg.NameHolder, error) {
 	s.Loop.Lock()
 	holder := s.holderHere(k)
 	s.Loop.Unlock()
@@ -50,7 +50,7 @@ func (s *Service) find(ctx context.Context, job raygo.JobID, k msg.Key) (*msg.Na
 // Claim reserves a name for the job of a new actor or placement group, or returns the name's holder. Between claims of
 // one job, the job's owner decides. If the claim succeeds, holder is nil, and the caller must call settled inside a
 // step of the core once the owner has answered.
-func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg.Key) (
+func (s *Service) Claim(ctx context.Context, j *jobs.Job, id model.TaskID, k msg.Key) (
 	holder *msg.NameHolder, settled func(), err error,
 ) {
 	if j.FormerUser != "" {
@@ -98,7 +98,7 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id raygo.TaskID, k msg
 }
 
 // endClaim returns what to tell the directory of a claim's end. The loop is held.
-func (s *Service) endClaim(name jobName, id raygo.TaskID, granted bool) *msg.NameReport {
+func (s *Service) endClaim(name jobName, id model.TaskID, granted bool) *msg.NameReport {
 	s.claims[name]--
 	if s.claims[name] == 0 {
 		delete(s.claims, name)
@@ -135,12 +135,12 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 func (s *Service) List(ctx context.Context, j *jobs.Job) ([]wire.NamedActor, error) {
 	return s.list(ctx, j.ID, &wire.NameAsk{
 		Step: wire.NameList, User: j.User(), FormerUser: j.FormerUser,
-		Actor: raygo.NewTaskID(j.ID, 0, 0), Owner: s.ownerOf(j),
+		Actor: model.NewTaskID(j.ID, 0, 0), Owner: s.ownerOf(j),
 	})
 }
 
 // list asks the linked peers until the owners of all jobs with the user's names have answered.
-func (s *Service) list(ctx context.Context, job raygo.JobID, q *wire.NameAsk) ([]wire.NamedActor, error) {
+func (s *Service) list(ctx context.Context, job model.JobID, q *wire.NameAsk) ([]wire.NamedActor, error) {
 	w, cancel := s.begin(ctx, job, "which actors have names")
 	defer cancel()
 	if s.Client {

@@ -3,7 +3,7 @@ package names
 import (
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -14,7 +14,7 @@ func (s *Service) Recover() { s.Loop.Step(&msg.DirectoryRecover{}) }
 // Keep carries out a person's choice between two directories.
 func (s *Service) Keep(name string) error {
 	if s.Client {
-		return raygo.Fail(raygo.CodeRefused, "a client does not store the name registry: run the command on a peer")
+		return model.Fail(model.CodeRefused, "a client does not store the name registry: run the command on a peer")
 	}
 	var names []string
 	for _, id := range s.view().Choices {
@@ -25,10 +25,10 @@ func (s *Service) Keep(name string) error {
 		names = append(names, msg.DirectoryName(id))
 	}
 	if len(names) == 0 {
-		return raygo.Fail(raygo.CodeRefused,
+		return model.Fail(model.CodeRefused,
 			"this peer knows of no second name registry; if there is one, 'raygo status' names the peers that do")
 	}
-	return raygo.Fail(raygo.CodeRefused,
+	return model.Fail(model.CodeRefused,
 		"no name registry has the ID %q: keep one of %s", name, strings.Join(names, ", "))
 }
 

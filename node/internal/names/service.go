@@ -11,9 +11,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
@@ -136,7 +136,7 @@ func (s *Service) Open() {
 	s.disk.read(start)
 	s.Loop.Turn(func() {
 		s.Loop.Step(start)
-		s.Loop.Step(&msg.NameReport{Names: s.held(raygo.JobID{})})
+		s.Loop.Step(&msg.NameReport{Names: s.held(model.JobID{})})
 		if start.MeetWait < 0 && !start.Client {
 			s.Loop.Go(func() { s.followBootstrap(s.Loop.Context()) })
 		}
@@ -162,7 +162,7 @@ func (s *Service) Carry(effect msg.Effect) {
 	case *msg.NameLost:
 		s.endHolder(e)
 	case *msg.ReportNames:
-		s.Loop.Later(&msg.NameReport{Names: s.held(raygo.JobID{}), Logs: s.logsOf(""), Whole: true})
+		s.Loop.Later(&msg.NameReport{Names: s.held(model.JobID{}), Logs: s.logsOf(""), Whole: true})
 	case *msg.JobTook:
 		s.reportJob(e.Job)
 	case *msg.JobFollowed:
@@ -202,7 +202,7 @@ type wait struct {
 	*Service
 	ctx context.Context
 	// job is warned when the wait gets long. If it is zero, nobody is.
-	job raygo.JobID
+	job model.JobID
 	// question completes the sentence "it is not known ..." in the error.
 	question string
 	// explainAt is when the job is to be warned. It is zero once that is done.
@@ -217,7 +217,7 @@ func (s *Service) timeout() time.Duration {
 }
 
 // begin starts the wait for one question. The caller must call the CancelFunc.
-func (s *Service) begin(ctx context.Context, job raygo.JobID, question string) (*wait, context.CancelFunc) {
+func (s *Service) begin(ctx context.Context, job model.JobID, question string) (*wait, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout())
 	return &wait{s, ctx, job, question, time.Now().Add(explainAfter)}, cancel
 }
@@ -236,7 +236,7 @@ func (w *wait) fail(why string) error {
 	if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {
 		w.unknown.Inc()
 	}
-	return raygo.Fail(raygo.CodeNotKnownYet, "it is not known %s: %s", w.question, why)
+	return model.Fail(model.CodeNotKnownYet, "it is not known %s: %s", w.question, why)
 }
 
 // retry calls try, with growing pauses, until it returns no obstacle. At the deadline it fails with

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/node/wire"
@@ -129,7 +129,7 @@ func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
 			peers = connected
 		}
 		refusal = w.Mesh.Ask(w.ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a)
-		if refusal == nil || remotes.FailedWith(refusal, raygo.CodeNotYours) {
+		if refusal == nil || remotes.FailedWith(refusal, model.CodeNotYours) {
 			return ""
 		}
 		return refusal.Error()

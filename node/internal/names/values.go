@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -19,12 +19,12 @@ var valueOps = map[string]msg.DirectoryOp{
 }
 
 // Keys answers a question about a user's keys and values. job is told of a long wait, unless it is zero.
-func (s *Service) Keys(ctx context.Context, job raygo.JobID, user string, q *ipc.KeyRequest) (*ipc.KeyAnswer, error) {
+func (s *Service) Keys(ctx context.Context, job model.JobID, user string, q *ipc.KeyRequest) (*ipc.KeyAnswer, error) {
 	switch {
 	case q == nil:
-		return nil, raygo.Fail(raygo.CodeRefused, "a question about keys needs a request")
+		return nil, model.Fail(model.CodeRefused, "a question about keys needs a request")
 	case valueOps[q.Op] == 0:
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer has no operation %q for keys: upgrade it", q.Op)
+		return nil, model.Fail(model.CodeRefused, "this peer has no operation %q for keys: upgrade it", q.Op)
 	}
 	k := msg.Key{Kind: msg.ValueKey, User: user, Namespace: q.Namespace, Name: q.Key}
 	a, err := s.value(ctx, job, msg.DirectoryRequest{Op: valueOps[q.Op], Key: k, Value: q.Value})
@@ -35,7 +35,7 @@ func (s *Service) Keys(ctx context.Context, job raygo.JobID, user string, q *ipc
 }
 
 // value sends one request about keys and values to the directory, once fewer than maxValueCalls are under way.
-func (s *Service) value(ctx context.Context, job raygo.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
+func (s *Service) value(ctx context.Context, job model.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
 	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the name registry has under the key %q", r.Key.Name))
 	defer cancel()
 	select {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched"
@@ -48,7 +48,7 @@ func (s *Server) command(ctx context.Context, a *inspect.Asker, q *ipc.Query) (a
 // cache lists or clears cached results. Peers ask each other with wire.OpCache instead.
 func (s *Server) cache(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*ipc.CacheReport, error) {
 	if a.Caller != s.Self.Caller() || a.Caller.Identity == "" {
-		return nil, raygo.Fail(raygo.CodeNotYours, "a task or a read-only member may not list or clear cached results")
+		return nil, model.Fail(model.CodeNotYours, "a task or a read-only member may not list or clear cached results")
 	}
 	return s.Memos.AnswerCommand(ctx, q)
 }
@@ -60,7 +60,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	if err != nil {
 		id, err := s.inspector.FindTask(q.ID)
 		if err != nil || !s.owns(id.Job()) {
-			return nil, raygo.Fail(raygo.CodeRefused, "there is no task or job %s here", q.ID)
+			return nil, model.Fail(model.CodeRefused, "there is no task or job %s here", q.ID)
 		}
 		if err := s.Book.MayUse(a.Caller, id.Job()); err != nil {
 			return nil, err
@@ -71,7 +71,7 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 		return nil, jobs.NotKnownYet(job, r.Reason)
 	}
 	if !s.owns(job) {
-		return nil, raygo.Fail(raygo.CodeRefused, "job %s belongs to another peer", q.ID)
+		return nil, model.Fail(model.CodeRefused, "job %s belongs to another peer", q.ID)
 	}
 	if err := s.Book.MayUse(a.Caller, job); err != nil {
 		return nil, err
@@ -79,14 +79,14 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	if !running {
 		return report, nil
 	}
-	var script raygo.TaskID
+	var script model.TaskID
 	s.Loop.Lock()
 	s.Loop.Core().Tasks(func(v *sched.TaskView) bool {
 		if v.Job == job {
 			if v.Function == ipc.ScriptName && v.Parent.IsZero() {
 				script = v.ID
 			}
-			if v.State >= raygo.Running || v.Peer != "" { // another peer may have begun it
+			if v.State >= model.Running || v.Peer != "" { // another peer may have begun it
 				report.Stopped++
 			} else {
 				report.NeverStarted++
@@ -122,14 +122,14 @@ func (s *Server) cancel(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*i
 	}
 	s.Loop.Turn(func() {
 		if j := s.Jobs.Get(job); j != nil { // its tasks clean up; its drivers need not wait for that
-			j.Dismiss(raygo.Fail(raygo.CodeJobEnded, "the job was cancelled"))
+			j.Dismiss(model.Fail(model.CodeJobEnded, "the job was cancelled"))
 		}
 	})
 	return report, nil
 }
 
 // owns reports whether this peer owns a job, or owned it when it ended.
-func (s *Server) owns(id raygo.JobID) bool {
+func (s *Server) owns(id model.JobID) bool {
 	if j := s.Jobs.Find(id); j != nil {
 		return j.Owner() == ""
 	}
@@ -141,7 +141,7 @@ func (s *Server) owns(id raygo.JobID) bool {
 func (s *Server) cancelTask(ctx context.Context, e *msg.Cancel, wait time.Duration) *ipc.CancelReport {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	answer := make(chan raygo.CancelOutcome, 1)
+	answer := make(chan model.CancelOutcome, 1)
 	var ask uint32
 	s.Loop.Turn(func() {
 		s.nextCancel++
@@ -155,11 +155,11 @@ func (s *Server) cancelTask(ctx context.Context, e *msg.Cancel, wait time.Durati
 		s.Loop.Turn(func() { delete(s.cancels, ask) })
 	case outcome := <-answer:
 		switch outcome {
-		case raygo.CancelNeverStarted:
+		case model.CancelNeverStarted:
 			return &ipc.CancelReport{NeverStarted: 1}
-		case raygo.CancelStopped:
+		case model.CancelStopped:
 			return &ipc.CancelReport{Stopped: 1}
-		case raygo.CancelAlreadyDone:
+		case model.CancelAlreadyDone:
 			return &ipc.CancelReport{AlreadyDone: 1}
 		}
 	}
@@ -178,10 +178,10 @@ func (s *Server) Cancelled(e *msg.Cancelled) {
 func (s *Server) httpAccess(a *inspect.Asker) (*ipc.HTTPAccess, error) {
 	switch {
 	case !a.Governs:
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"the token of the HTTP port is for the raygo command on the peer's machine")
 	case s.Port.Addr == "":
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"this peer has no HTTP port: it was started with --http off, or is inside a program")
 	}
 	at := &ipc.HTTPAccess{Addr: s.Port.Addr, Token: s.Port.Token, File: s.Port.TokenFile}
@@ -197,10 +197,10 @@ func (s *Server) checkReady(ctx context.Context) error {
 	drains := s.Loop.Draining()
 	s.Loop.Unlock()
 	if drains {
-		return raygo.Fail(raygo.CodeRefused, "this peer is not ready: it drains")
+		return model.Fail(model.CodeRefused, "this peer is not ready: it drains")
 	}
 	if err := s.Mesh.CheckReady(ctx); err != nil {
-		return raygo.Fail(raygo.CodeRefused, "this peer is not ready: %v", err)
+		return model.Fail(model.CodeRefused, "this peer is not ready: %v", err)
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package queryserver
 import (
 	"context"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -14,16 +14,16 @@ import (
 func (s *Server) drain(ctx context.Context, a *inspect.Asker, q *ipc.Query) (*ipc.NodeRow, error) {
 	switch {
 	case !a.Governs:
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"only the raygo command can drain a peer: on that peer's machine, or with --cluster-key")
 	case q.Drain == nil || q.Drain.Timeout < 0:
-		return nil, raygo.Fail(raygo.CodeRefused, "the request for a drain is missing, or its timeout is negative")
+		return nil, model.Fail(model.CodeRefused, "the request for a drain is missing, or its timeout is negative")
 	case q.ID == s.Self.ID:
 		s.Logger.Info("raygo drain", "by", a.Caller.Identity, "timeout", q.Drain.Timeout, "undo", q.Drain.Undo)
 		err := s.Drain(q.Drain)
 		return new(s.ownRow()), err
 	case s.Mesh == nil || !s.Mesh.IsLinked(q.ID):
-		return nil, raygo.Fail(raygo.CodeRefused, "it is unreachable")
+		return nil, model.Fail(model.CodeRefused, "it is unreachable")
 	}
 	var row ipc.NodeRow
 	decode := func(body []byte) error { return ipc.Unmarshal(body, &row) }

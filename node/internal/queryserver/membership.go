@@ -6,7 +6,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -21,7 +21,7 @@ func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 	case q.Op == ipc.QueryMembership:
 		return s.Mesh.Membership(), nil
 	case !a.Governs:
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"only the raygo command on a machine with the cluster's key can change the membership")
 	case q.Op == ipc.QueryInvite:
 		return s.Mesh.Invite(q)
@@ -46,7 +46,7 @@ func (s *Server) members(ctx context.Context, a *inspect.Asker) (*ipc.Rows[ipc.M
 // revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
 func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
 	if s.Mesh == nil || s.Self.Membership.Loopback {
-		return nil, raygo.Fail(raygo.CodeRefused, "this peer is in no cluster, so there is no membership to revoke: "+
+		return nil, model.Fail(model.CodeRefused, "this peer is in no cluster, so there is no membership to revoke: "+
 			"the peers of one user on one machine share a key")
 	}
 	if member.IsTokenID(q.ID) {

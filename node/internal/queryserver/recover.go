@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/sched/msg"
@@ -16,14 +16,14 @@ import (
 // gone. Without an ID it changes nothing, and lists the jobs that wait here for a majority of their voters.
 func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]ipc.WaitingJob, error) {
 	if !a.Governs {
-		return nil, raygo.Fail(raygo.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
+		return nil, model.Fail(model.CodeRefused, "only the raygo command on a peer's own machine can recover its jobs")
 	}
 	if q.ID == "" {
 		return s.waitingJobs(), nil
 	}
 	byProvider := q.ID == ipc.RecoverEnded
 	if s.Mesh != nil && !a.Caller.HasKey && (byProvider || s.Self.Membership.Role() != member.RolePeer) {
-		return nil, raygo.Fail(raygo.CodeRefused,
+		return nil, model.Fail(model.CodeRefused,
 			"this member may not declare peers permanently lost: run 'raygo recover' at a peer, or with --cluster-key")
 	}
 	if q.ID == ipc.RecoverDirectory && len(q.Filters) == 1 {
@@ -33,7 +33,7 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 	if err != nil {
 		return nil, err
 	}
-	job, notJob := raygo.ParseJobID(q.ID)
+	job, notJob := model.ParseJobID(q.ID)
 	if notJob == nil {
 		// The user has chosen this peer's copy of the job's log. It must go on before the declaration
 		// spreads, or another peer's copy might.
@@ -70,7 +70,7 @@ func (s *Server) peersMeant(q *ipc.Query) ([]string, error) {
 	case slices.Contains(absent, q.ID):
 		return []string{q.ID}, nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "job %s does not wait at this peer, and no absent peer has that ID; "+
+	return nil, model.Fail(model.CodeRefused, "job %s does not wait at this peer, and no absent peer has that ID; "+
 		"'raygo recover' lists the jobs that wait, and 'raygo status' the peers", q.ID)
 }
 

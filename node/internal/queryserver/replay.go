@@ -11,8 +11,8 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/wire"
@@ -63,7 +63,7 @@ func (s *Server) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 		return nil, why
 	}
 	if _, isStored := program.Files[program.Spec.CID]; !isStored {
-		return nil, raygo.Fail(raygo.CodeRefused, "the program of job %s is no longer stored", id.Job())
+		return nil, model.Fail(model.CodeRefused, "the program of job %s is no longer stored", id.Job())
 	}
 	for peer, part := range parts {
 		if part != attempt && part != program {
@@ -80,7 +80,7 @@ func (s *Server) replay(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 
 // askForReplay adds the parts of the other peers. why is this peer's reason for having no attempt. The result is the
 // reason to give if the others have none either.
-func (s *Server) askForReplay(ctx context.Context, id raygo.TaskID, parts map[string]*replayPart, why error) error {
+func (s *Server) askForReplay(ctx context.Context, id model.TaskID, parts map[string]*replayPart, why error) error {
 	q := ipc.Marshal(&ipc.Query{Op: ipc.QueryReplay, ID: id.String()})
 	errs := s.Mesh.AskEach(ctx, s.Mesh.Linked(), wire.OpQuery, q, replayWait, func(peer string, body []byte) error {
 		part := new(replayPart)
@@ -91,19 +91,19 @@ func (s *Server) askForReplay(ctx context.Context, id raygo.TaskID, parts map[st
 		return nil
 	})
 	for _, peer := range slices.Sorted(maps.Keys(errs)) {
-		if remotes.FailedWith(errs[peer], raygo.CodeObjectFreed) {
+		if remotes.FailedWith(errs[peer], model.CodeObjectFreed) {
 			return errs[peer]
 		}
 	}
-	if len(s.Mesh.Linked()) == 0 || !remotes.FailedWith(why, raygo.CodeRefused) {
+	if len(s.Mesh.Linked()) == 0 || !remotes.FailedWith(why, model.CodeRefused) {
 		return why
 	}
-	return raygo.Fail(raygo.CodeRefused, "no reachable peer has the arguments of task %s: it has not ended, they "+
+	return model.Fail(model.CodeRefused, "no reachable peer has the arguments of task %s: it has not ended, they "+
 		"were too large, later tasks have replaced them, or the peer that ran it has stopped", id)
 }
 
 // ownReplayPart returns what this peer has for a replay, which may be nothing. The error says why it has no attempt.
-func (s *Server) ownReplayPart(ctx context.Context, a *inspect.Asker, id raygo.TaskID) (*replayPart, error) {
+func (s *Server) ownReplayPart(ctx context.Context, a *inspect.Asker, id model.TaskID) (*replayPart, error) {
 	part := &replayPart{Files: map[string]uint64{}}
 	if err := s.Book.MayUse(a.Caller, id.Job()); err != nil {
 		return part, err
@@ -125,7 +125,7 @@ func (s *Server) ownReplayPart(ctx context.Context, a *inspect.Asker, id raygo.T
 }
 
 // addAttempt fills in the last attempt of a task that this peer has run.
-func (s *Server) addAttempt(ctx context.Context, id raygo.TaskID, spec *ipc.ReplaySpec) error {
+func (s *Server) addAttempt(ctx context.Context, id model.TaskID, spec *ipc.ReplaySpec) error {
 	e, cl, err := s.Book.Replay(id)
 	if err != nil {
 		return err
@@ -182,16 +182,16 @@ func (s *Server) replayValue(ctx context.Context, r *msg.Resolved) ([]byte, erro
 		return append([]byte{byte(r.Value.Format)}, r.Value.Bytes...), nil
 	case msg.Stored:
 		if r.Value.Size > ipc.MaxFrame/2 {
-			return nil, raygo.Fail(raygo.CodeRefused, "argument %s has %d bytes, too many to replay",
+			return nil, model.Fail(model.CodeRefused, "argument %s has %d bytes, too many to replay",
 				r.ID, r.Value.Size)
 		}
 		b := make([]byte, r.Value.Size+1)
 		b[0] = byte(r.Value.Format)
 		if _, err := s.Store.Read(ctx, r.Value.Store, 0, b[1:]); err != nil {
-			return nil, raygo.Fail(raygo.CodeObjectFreed, "argument %s is not there any more: %v", r.ID, err)
+			return nil, model.Fail(model.CodeObjectFreed, "argument %s is not there any more: %v", r.ID, err)
 		}
 		return b, nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "argument %s consists of several objects; such a task cannot be replayed",
+	return nil, model.Fail(model.CodeRefused, "argument %s consists of several objects; such a task cannot be replayed",
 		r.ID)
 }

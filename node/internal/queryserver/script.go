@@ -3,7 +3,7 @@ package queryserver
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched/msg"
@@ -20,7 +20,7 @@ const (
 
 // stopScript cancels a script before the rest of its job, whose actors and objects it may need to save its
 // work. It reports whether the script has ended soon. If not, the job is ended when the script has.
-func (s *Server) stopScript(j *jobs.Job, script raygo.TaskID, isBrief bool) bool {
+func (s *Server) stopScript(j *jobs.Job, script model.TaskID, isBrief bool) bool {
 	wait := scriptWait
 	if isBrief {
 		wait = briefScriptWait

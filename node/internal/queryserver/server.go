@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
@@ -92,13 +92,13 @@ type Server struct {
 
 	// cancels has a channel for each cancellation that a command waits for, by the number of its request. The loop
 	// guards it and nextCancel, the latest such number.
-	cancels    map[uint32]chan raygo.CancelOutcome // those that commands wait for
+	cancels    map[uint32]chan model.CancelOutcome // those that commands wait for
 	nextCancel uint32
 }
 
 // New makes a Server, and opens the archive of ended jobs.
 func New(cfg Config) (_ *Server, err error) {
-	s := &Server{Config: cfg, paging: make(chan struct{}, pageLists), cancels: map[uint32]chan raygo.CancelOutcome{}}
+	s := &Server{Config: cfg, paging: make(chan struct{}, pageLists), cancels: map[uint32]chan model.CancelOutcome{}}
 	ic := inspect.Config{
 		Self: s.Self.ID, Started: s.Started, Client: s.Client, Reader: s.Self.Reads,
 		Core: s.Loop.Core(), State: &state{Locker: s.Loop, jobs: s.Jobs, workers: s.Workers, remotes: s.Remotes},
@@ -168,14 +168,14 @@ func (s *Server) AnswerPeer(ctx context.Context, ask *mesh.Question) ([]byte, er
 }
 
 // jobOfAsker returns the job of the task for which a peer asks, or zero. The task gets no right that its peer lacks.
-func (s *Server) jobOfAsker(ask *mesh.Question) raygo.JobID {
+func (s *Server) jobOfAsker(ask *mesh.Question) model.JobID {
 	var q ipc.Query
 	if ipc.Unmarshal(ask.Body, &q) != nil {
-		return raygo.JobID{}
+		return model.JobID{}
 	}
-	job, err := raygo.ParseJobID(q.TaskOf)
+	job, err := model.ParseJobID(q.TaskOf)
 	if err != nil || s.Book.MayUse(s.Mesh.CallerAt(ask.From), job) != nil {
-		return raygo.JobID{}
+		return model.JobID{}
 	}
 	return job
 }
@@ -185,7 +185,7 @@ func (s *Server) jobOfAsker(ask *mesh.Question) raygo.JobID {
 func (s *Server) AnswerSurvey(ctx context.Context, ask *mesh.Question) ([]byte, error) {
 	a := &inspect.Asker{}
 	last, err := s.answerAs(ctx, a, ask)
-	if a.Denied() || remotes.FailedWith(err, raygo.CodeNotYours) {
+	if a.Denied() || remotes.FailedWith(err, model.CodeNotYours) {
 		return nil, mesh.ErrAskDirectly
 	}
 	return last, err

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
@@ -31,15 +31,15 @@ func (s *state) Worker(id msg.WorkerID) (inspect.Worker, bool) { return s.worker
 
 func (s *state) Linked() map[string]bool { return s.remotes.Linked() }
 
-func (s *state) Jobs() map[raygo.JobID]bool {
-	own := map[raygo.JobID]bool{}
+func (s *state) Jobs() map[model.JobID]bool {
+	own := map[model.JobID]bool{}
 	for j := range s.jobs.All() {
 		own[j.ID] = j.Owner() == ""
 	}
 	return own
 }
 
-func (s *state) Owner(id raygo.JobID) (string, bool) {
+func (s *state) Owner(id model.JobID) (string, bool) {
 	if j := s.jobs.Get(id); j != nil {
 		return j.Owner(), true
 	}
@@ -54,11 +54,11 @@ func (s *state) JobRow(v *sched.JobView) (ipc.JobRow, bool) {
 	return ipc.JobRow{}, false
 }
 
-func (s *state) BareRow(id raygo.JobID) ipc.JobRow { return s.jobs.Get(id).BareRow() }
+func (s *state) BareRow(id model.JobID) ipc.JobRow { return s.jobs.Get(id).BareRow() }
 
 func (s *state) Offers() []msg.PeerUp { return s.remotes.Peers() }
 
-func (s *state) Warn(id raygo.JobID, text string) {
+func (s *state) Warn(id model.JobID, text string) {
 	if j := s.jobs.Get(id); j != nil {
 		j.Print(&ipc.Log{Peer: s.jobs.Self.ID, Warning: true, Lines: []string{text}})
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -18,7 +18,7 @@ const (
 )
 
 // DroppedLines stands in the place of lines that a driver does not get.
-func DroppedLines(self string, id raygo.JobID, count int) *ipc.Log {
+func DroppedLines(self string, id model.JobID, count int) *ipc.Log {
 	return &ipc.Log{Peer: self, Warning: true, Lines: []string{fmt.Sprintf(
 		"%d lines of output are not shown, since tasks wrote faster than this program read: see raygo logs %s",
 		count, id)}}
@@ -26,14 +26,14 @@ func DroppedLines(self string, id raygo.JobID, count int) *ipc.Log {
 
 // jobLog is output that waits to be sent to the owner of its job.
 type jobLog struct {
-	job raygo.JobID
+	job model.JobID
 	log ipc.Log
 }
 
 // SendLog queues a line for the job's owner, or for a peer with one of its drivers. The queue is sent
 // before the next message to that peer, so output arrives before the result. It is also sent when
 // it is large or old. The loop is held.
-func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
+func (t *Table) SendLog(peer string, id model.JobID, l *ipc.Log) {
 	r := t.linked[peer]
 	if r == nil {
 		return
@@ -45,7 +45,7 @@ func (t *Table) SendLog(peer string, id raygo.JobID, l *ipc.Log) {
 		own := *l
 		own.Lines = slices.Clone(l.Lines) // more may be appended
 		r.logs = append(r.logs, jobLog{id, own})
-		r.logged += len(l.Function) + len(l.Actor) + len(l.Calls)*len(raygo.TaskID{}) + l.Inventory.Size()
+		r.logged += len(l.Function) + len(l.Actor) + len(l.Calls)*len(model.TaskID{}) + l.Inventory.Size()
 	}
 	for _, line := range l.Lines {
 		r.logged += len(line) + 16
@@ -87,11 +87,11 @@ func (r *Remote) flushLogs() {
 		for i := range logs {
 			t.LinesDropped.Add(float64(len(logs[i].log.Lines)))
 			if r.unshown == nil {
-				r.unshown = map[raygo.JobID]int{}
+				r.unshown = map[model.JobID]int{}
 			}
 			r.unshown[logs[i].job] += len(logs[i].log.Lines)
 		}
-		maps.DeleteFunc(r.unshown, func(id raygo.JobID, _ int) bool { return !t.HasJob(id) })
+		maps.DeleteFunc(r.unshown, func(id model.JobID, _ int) bool { return !t.HasJob(id) })
 		return
 	}
 	for id, count := range r.unshown {

@@ -3,7 +3,7 @@ package remotes
 import (
 	"errors"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/link"
 	"github.com/raygo/raygo/node/wire"
@@ -28,7 +28,7 @@ type Remote struct {
 	// logged is roughly the size of logs in bytes.
 	logged int
 	// unshown counts, for each job, the lines that were dropped and that the peer was not told of.
-	unshown map[raygo.JobID]int
+	unshown map[model.JobID]int
 	// held has the answers to the peer's processes that wait while its link is backed up.
 	held  []msg.Message
 	paced []pacedItem // what waits for room on the link; later messages queue behind it
@@ -124,20 +124,20 @@ func (r *Remote) sendFrame(frame []byte) error {
 // drops the link otherwise. The loop is held.
 func (r *Remote) tooLarge(m msg.Message, err error) {
 	t := r.table
-	f := raygo.Fail(raygo.CodeRefused, "its values are too large for one message between peers: %v", err)
+	f := model.Fail(model.CodeRefused, "its values are too large for one message between peers: %v", err)
 	switch m := m.(type) {
 	case *msg.Assign:
 		d := &msg.Done{}
 		for i := range m.Tasks {
 			d.Results = append(d.Results,
-				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: raygo.StatusDied, Failure: f})
+				msg.TaskResult{Task: m.Tasks[i].Task, Award: m.Tasks[i].Award, Status: model.StatusDied, Failure: f})
 		}
 		t.Loop.Later(&msg.Received{From: r.id, Msg: d})
 	case *msg.Done:
 		short := &msg.Done{Stands: m.Stands}
 		for i := range m.Results {
 			short.Results = append(short.Results, msg.TaskResult{
-				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: raygo.StatusDied, Failure: f,
+				Task: m.Results[i].Task, Award: m.Results[i].Award, Status: model.StatusDied, Failure: f,
 			})
 		}
 		t.Send(&msg.Send{To: r.id, Msg: short})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
@@ -24,7 +24,7 @@ type Config struct {
 	Loop  *loop.Loop
 	Store *objects.Store
 	// HasJob reports whether a job runs here. The loop is held.
-	HasJob       func(raygo.JobID) bool
+	HasJob       func(model.JobID) bool
 	LinesDropped prometheus.Counter
 	Logger       *slog.Logger
 }
@@ -130,7 +130,7 @@ func (t *Table) Stop() {
 }
 
 // FailedWith reports whether another peer refused with one of these codes.
-func FailedWith(err error, codes ...raygo.Code) bool {
-	f, ok := errors.AsType[*raygo.Failure](err)
+func FailedWith(err error, codes ...model.Code) bool {
+	f, ok := errors.AsType[*model.Failure](err)
 	return ok && slices.Contains(codes, f.Code)
 }

@@ -3,7 +3,7 @@ package router
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/member"
 	"github.com/raygo/raygo/objects/swarm"
 	"github.com/raygo/raygo/sched/msg"
@@ -83,14 +83,14 @@ func (h *Handler) isUnknown(peer string) bool {
 }
 
 // clientMayUse reports whether a client may speak about a job. It may about any job that does not run here.
-func (h *Handler) clientMayUse(client string, id raygo.JobID) bool {
+func (h *Handler) clientMayUse(client string, id model.JobID) bool {
 	j := h.Jobs.Find(id)
 	return j == nil || h.Mesh.CallerAt(client).MayUse(j.BelongsTo)
 }
 
 // aboutJob returns the job that a message would give its sender a part in. It returns zero for
 // other messages, which have no effect without such a part.
-func aboutJob(m msg.Message) raygo.JobID {
+func aboutJob(m msg.Message) model.JobID {
 	switch m := m.(type) {
 	case *msg.ProcJoined:
 		return m.Job
@@ -105,7 +105,7 @@ func aboutJob(m msg.Message) raygo.JobID {
 	case *msg.NamedAs:
 		return m.Object.Job()
 	}
-	return raygo.JobID{}
+	return model.JobID{}
 }
 
 // ofExecutor reports whether only a peer that runs tasks sends this kind of message.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/internal/detached"
 	"github.com/raygo/raygo/node/internal/jobfiles"
@@ -207,5 +207,5 @@ func (h *Handler) Reply(ctx context.Context, q *mesh.Question) ([]byte, error) {
 		defer h.Loop.Unlock()
 		return wire.Encoded(&wire.SoleAnswer{Objects: h.Loop.Core().SoleAt(peer)}), nil
 	}
-	return nil, raygo.Fail(raygo.CodeRefused, "peer %s (raygo %s) does not know question %d", h.Self, h.Version, q.Op)
+	return nil, model.Fail(model.CodeRefused, "peer %s (raygo %s) does not know question %d", h.Self, h.Version, q.Op)
 }

@@ -3,7 +3,7 @@ package router
 import (
 	"context"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/node/wire"
@@ -26,7 +26,7 @@ func (h *Handler) ReplyToSurvey(ctx context.Context, q *mesh.Question) ([]byte, 
 		}
 	case wire.OpProgram:
 		_, err := h.Reply(ctx, q)
-		if remotes.FailedWith(err, raygo.CodeJobEnded) {
+		if remotes.FailedWith(err, model.CodeJobEnded) {
 			return nil, err
 		}
 	case wire.OpFolders:

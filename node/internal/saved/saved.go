@@ -27,8 +27,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/objects"
 )
@@ -51,7 +51,7 @@ type Config struct {
 	// MakeRoom, if set, may free space for a write that would exceed it.
 	MakeRoom func(size uint64)
 	// Damaged is told of a file that was found damaged and set aside. It must not block.
-	Damaged func(id raygo.ObjectID, err error)
+	Damaged func(id model.ObjectID, err error)
 	// Disk is told of writes that fail.
 	Disk   *disk.Monitor
 	Device disk.Device // default: disk.Real
@@ -64,8 +64,8 @@ type Dir struct {
 
 	mu sync.Mutex // guards all below
 	// jobs has the manifest of each object that has a file, by job.
-	jobs  map[raygo.JobID]map[raygo.ObjectID]objects.Manifest
-	newer map[raygo.ObjectID]error // files that a later release wrote
+	jobs  map[model.JobID]map[model.ObjectID]objects.Manifest
+	newer map[model.ObjectID]error // files that a later release wrote
 	// bytes is the total size of the objects in jobs.
 	bytes   uint64
 	writing uint64 // bytes of the writes under way
@@ -75,17 +75,17 @@ type Dir struct {
 func New(cfg Config) *Dir {
 	cfg.Device = cmp.Or(cfg.Device, disk.Real)
 	return &Dir{
-		cfg: cfg, jobs: map[raygo.JobID]map[raygo.ObjectID]objects.Manifest{}, newer: map[raygo.ObjectID]error{},
+		cfg: cfg, jobs: map[model.JobID]map[model.ObjectID]objects.Manifest{}, newer: map[model.ObjectID]error{},
 	}
 }
 
-func (d *Dir) dirOf(job raygo.JobID) string { return filepath.Join(d.cfg.Path, job.String()+dirSuffix) }
+func (d *Dir) dirOf(job model.JobID) string { return filepath.Join(d.cfg.Path, job.String()+dirSuffix) }
 
-func (d *Dir) fileOf(id raygo.ObjectID) string { return filepath.Join(d.dirOf(id.Job()), id.String()) }
+func (d *Dir) fileOf(id model.ObjectID) string { return filepath.Join(d.dirOf(id.Job()), id.String()) }
 
 // Load finds the files that an earlier run left for a job. It removes those that are unfinished, sets
 // damaged ones aside, and goes on after an error.
-func (d *Dir) Load(job raygo.JobID) error {
+func (d *Dir) Load(job model.JobID) error {
 	entries, err := os.ReadDir(d.dirOf(job))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -96,7 +96,7 @@ func (d *Dir) Load(job raygo.JobID) error {
 			err = errors.Join(err, os.Remove(path))
 			continue
 		}
-		id, notOurs := raygo.ParseObjectID(e.Name())
+		id, notOurs := model.ParseObjectID(e.Name())
 		if notOurs != nil || id.Job() != job {
 			continue
 		}
@@ -117,11 +117,11 @@ func (d *Dir) Load(job raygo.JobID) error {
 }
 
 // Sweep removes the directories of jobs that are not wanted.
-func (d *Dir) Sweep(wanted func(raygo.JobID) bool) error {
+func (d *Dir) Sweep(wanted func(model.JobID) bool) error {
 	entries, err := os.ReadDir(d.cfg.Path)
 	for _, e := range entries {
 		name, ours := strings.CutSuffix(e.Name(), dirSuffix)
-		if job, bad := raygo.ParseJobID(name); ours && bad == nil && !wanted(job) {
+		if job, bad := model.ParseJobID(name); ours && bad == nil && !wanted(job) {
 			err = errors.Join(err, d.RemoveJob(job))
 		}
 	}
@@ -129,23 +129,23 @@ func (d *Dir) Sweep(wanted func(raygo.JobID) bool) error {
 }
 
 // UnchangedSince lists the jobs of which no file was written or deleted after a time.
-func (d *Dir) UnchangedSince(t time.Time) []raygo.JobID {
+func (d *Dir) UnchangedSince(t time.Time) []model.JobID {
 	d.mu.Lock()
 	jobs := slices.Collect(maps.Keys(d.jobs))
 	d.mu.Unlock()
-	return slices.DeleteFunc(jobs, func(job raygo.JobID) bool {
+	return slices.DeleteFunc(jobs, func(job model.JobID) bool {
 		info, err := os.Stat(d.dirOf(job))
 		return err != nil || info.ModTime().After(t)
 	})
 }
 
 // enter records that an object has a file.
-func (d *Dir) enter(id raygo.ObjectID, m objects.Manifest) {
+func (d *Dir) enter(id model.ObjectID, m objects.Manifest) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	files := d.jobs[id.Job()]
 	if files == nil {
-		files = map[raygo.ObjectID]objects.Manifest{}
+		files = map[model.ObjectID]objects.Manifest{}
 		d.jobs[id.Job()] = files
 	}
 	d.bytes += m.Size - files[id].Size
@@ -154,7 +154,7 @@ func (d *Dir) enter(id raygo.ObjectID, m objects.Manifest) {
 
 // Write stores an object. read fills a buffer with the bytes from an offset. Call Sync before relying
 // on the file.
-func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
+func (d *Dir) Write(id model.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
 	var readErr error
 	err := d.write(id, m, func(b []byte, offset int64) error {
 		readErr = read(b, offset)
@@ -167,7 +167,7 @@ func (d *Dir) Write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 }
 
 // subjectOf describes the files of a job. Its owner asks again for those that could not be written.
-func subjectOf(job raygo.JobID) disk.Subject {
+func subjectOf(job model.JobID) disk.Subject {
 	return disk.Subject{
 		What:   "large values and checkpoints of a detached job",
 		Effect: "answers that need this peer's copy wait",
@@ -175,7 +175,7 @@ func subjectOf(job raygo.JobID) disk.Subject {
 	}
 }
 
-func (d *Dir) write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
+func (d *Dir) write(id model.ObjectID, m objects.Manifest, read func(b []byte, offset int64) error) error {
 	if err := os.MkdirAll(d.dirOf(id.Job()), 0o700); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (d *Dir) write(id raygo.ObjectID, m objects.Manifest, read func(b []byte, o
 }
 
 // reserve checks that a file may be written, and counts its bytes as being written.
-func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
+func (d *Dir) reserve(id model.ObjectID, size uint64) error {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(d.cfg.Path, &stat); err != nil {
 		return fmt.Errorf("size of the disk of %s: %w", d.cfg.Path, err)
@@ -229,7 +229,7 @@ func (d *Dir) reserve(id raygo.ObjectID, size uint64) error {
 }
 
 // Sync makes the files that were written for a job outlive a loss of power.
-func (d *Dir) Sync(job raygo.JobID) error {
+func (d *Dir) Sync(job model.JobID) error {
 	for _, path := range []string{d.dirOf(job), d.cfg.Path} {
 		if err := disk.SyncPath(d.cfg.Device, path); err != nil {
 			d.cfg.Disk.Note(subjectOf(job), err)
@@ -240,7 +240,7 @@ func (d *Dir) Sync(job raygo.JobID) error {
 }
 
 // Manifest describes an object, if it has a file.
-func (d *Dir) Manifest(id raygo.ObjectID) (m objects.Manifest, ok bool) {
+func (d *Dir) Manifest(id model.ObjectID) (m objects.Manifest, ok bool) {
 	if d == nil {
 		return m, false
 	}
@@ -251,7 +251,7 @@ func (d *Dir) Manifest(id raygo.ObjectID) (m objects.Manifest, ok bool) {
 }
 
 // Block reads block i of an object into b, and returns its length. It sets a damaged file aside.
-func (d *Dir) Block(id raygo.ObjectID, i int, b []byte) (int, error) {
+func (d *Dir) Block(id model.ObjectID, i int, b []byte) (int, error) {
 	m, ok := d.Manifest(id)
 	if !ok || i >= len(m.Digests) {
 		return 0, objects.ErrNotFound
@@ -267,14 +267,14 @@ func (d *Dir) Block(id raygo.ObjectID, i int, b []byte) (int, error) {
 }
 
 // List names the objects of a job that have files, in no order.
-func (d *Dir) List(job raygo.JobID) []raygo.ObjectID {
+func (d *Dir) List(job model.JobID) []model.ObjectID {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Collect(maps.Keys(d.jobs[job]))
 }
 
 // Remove deletes the file of an object, if there is one.
-func (d *Dir) Remove(id raygo.ObjectID) error {
+func (d *Dir) Remove(id model.ObjectID) error {
 	if listed := d.unlist(id); !listed {
 		return nil
 	}
@@ -285,13 +285,13 @@ func (d *Dir) Remove(id raygo.ObjectID) error {
 }
 
 // setAside moves a damaged file out of its job's directory, which goes with the job.
-func (d *Dir) setAside(id raygo.ObjectID) error {
+func (d *Dir) setAside(id model.ObjectID) error {
 	d.unlist(id)
 	return os.Rename(d.fileOf(id), disk.AsideName(filepath.Join(d.cfg.Path, id.String())))
 }
 
 // unlist undoes enter, and reports whether the object had a file.
-func (d *Dir) unlist(id raygo.ObjectID) bool {
+func (d *Dir) unlist(id model.ObjectID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	m, ok := d.jobs[id.Job()][id]
@@ -301,13 +301,13 @@ func (d *Dir) unlist(id raygo.ObjectID) bool {
 }
 
 // RemoveJob deletes all files of a job.
-func (d *Dir) RemoveJob(job raygo.JobID) error {
+func (d *Dir) RemoveJob(job model.JobID) error {
 	d.mu.Lock()
 	for _, m := range d.jobs[job] {
 		d.bytes -= m.Size
 	}
 	delete(d.jobs, job)
-	maps.DeleteFunc(d.newer, func(id raygo.ObjectID, _ error) bool { return id.Job() == job })
+	maps.DeleteFunc(d.newer, func(id model.ObjectID, _ error) bool { return id.Job() == job })
 	d.mu.Unlock()
 	d.cfg.Disk.Note(subjectOf(job), nil)
 	return os.RemoveAll(d.dirOf(job))

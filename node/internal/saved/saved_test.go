@@ -8,14 +8,14 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/objects"
 )
 
 var (
-	job   = raygo.JobID{1}
-	id    = raygo.NewTaskID(job, 1, 1).Object(0)
+	job   = model.JobID{1}
+	id    = model.NewTaskID(job, 1, 1).Object(0)
 	value = bytes.Repeat([]byte("0123456"), objects.BlockSize/5)
 )
 
@@ -48,7 +48,7 @@ func read(d *Dir) (all []byte, err error) {
 
 // written returns the configuration of a directory with one object, and the object's file.
 func written(t *testing.T) (cfg Config, path string, file []byte) {
-	cfg = Config{Path: t.TempDir(), DiskHigh: 1, Damaged: func(raygo.ObjectID, error) {}}
+	cfg = Config{Path: t.TempDir(), DiskHigh: 1, Damaged: func(model.ObjectID, error) {}}
 	d := New(cfg)
 	must(t, errors.Join(write(d), d.Sync(job)))
 	file, err := os.ReadFile(d.fileOf(id))
@@ -63,7 +63,7 @@ func TestAnObjectOutlivesItsPeerButNotItsLog(t *testing.T) {
 	if got, err := read(d); err != nil || !bytes.Equal(got, value) || d.Bytes() != uint64(len(value)) {
 		t.Fatalf("%d bytes, %d counted, %v", len(got), d.Bytes(), err)
 	}
-	must(t, d.Sweep(func(raygo.JobID) bool { return false }))
+	must(t, d.Sweep(func(model.JobID) bool { return false }))
 	if left, _ := os.ReadDir(cfg.Path); len(left) > 0 || d.Bytes() > 0 || len(d.List(job)) > 0 {
 		t.Errorf("left: %v, %d bytes", left, d.Bytes())
 	}
@@ -81,7 +81,7 @@ func TestDamageIsNeverRead(t *testing.T) {
 	for i, b := range spoiled {
 		must(t, os.WriteFile(path, b, 0o600))
 		told := false
-		cfg.Damaged = func(raygo.ObjectID, error) { told = true }
+		cfg.Damaged = func(model.ObjectID, error) { told = true }
 		d := New(cfg)
 		loadErr := d.Load(job)
 		_, err := read(d)

@@ -3,7 +3,7 @@ package workers
 import (
 	"fmt"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -13,13 +13,13 @@ const maxTitle = 256
 
 // actor describes the actor that a worker hosts. A value is never changed, only replaced.
 type actor struct {
-	id    raygo.TaskID
+	id    model.TaskID
 	class string
 	title string // what it calls itself once its constructor has returned, or else its class
 }
 
 // becomeActor records that the worker hosts an actor, as it is sent the constructor. Proxies do not count.
-func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
+func (w *worker) becomeActor(id model.TaskID, opts *model.ActorOptions) {
 	if !opts.IsProxy() {
 		w.actor.Store(&actor{id: id, class: opts.Class, title: opts.Class})
 		w.process.TieDescendants()
@@ -28,7 +28,7 @@ func (w *worker) becomeActor(id raygo.TaskID, opts *raygo.ActorOptions) {
 
 // Yielded checks whether an item comes from the constructor of the worker's actor. Such an item is the title that the
 // actor's output is shown under.
-func (w *worker) Yielded(task raygo.TaskID, item []byte) {
+func (w *worker) Yielded(task model.TaskID, item []byte) {
 	a := w.actor.Load()
 	if a == nil || a.id != task || len(item) == 0 {
 		return

@@ -1,7 +1,7 @@
 package workers
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -10,7 +10,7 @@ import (
 func (pool *Pool) ArchivesInUse(j *jobs.Job) (names []string) {
 	for _, w := range pool.workers {
 		if w.job == j {
-			class := ipc.Class{Options: raygo.Options{Env: w.env}}
+			class := ipc.Class{Options: model.Options{Env: w.env}}
 			names = append(names, class.Archives()...)
 		}
 	}

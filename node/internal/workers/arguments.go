@@ -1,7 +1,7 @@
 package workers
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -50,7 +50,7 @@ func (w *worker) placeStored(x *ipc.Execute, e *msg.Execute) {
 // failValues makes a call fit into limit bytes, by putting a failure in the place of its values. The call then
 // fails in its worker, which lives on: it may be an actor.
 func failValues(x *ipc.Execute, limit int) {
-	why := raygo.Fail(raygo.CodeRefused, "the arguments exceed 16 MiB: use raygo 0.6.0 or later")
+	why := model.Fail(model.CodeRefused, "the arguments exceed 16 MiB: use raygo 0.6.0 or later")
 	if limit > ipc.MaxFrame {
 		why.Message = "the small arguments exceed 2 GiB: pass fewer refs"
 	}

@@ -3,13 +3,13 @@ package workers
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAWorkerThatReadsNoPartsGetsOneFrameWithAFailure(t *testing.T) {
 	value := ipc.Value{Kind: ipc.ValueInline, Bytes: make([]byte, 90_000)}
-	for _, count := range []int{200, 3 * raygo.MaxArgs} {
+	for _, count := range []int{200, 3 * model.MaxArgs} {
 		x := ipc.Execute{Args: ipc.Args{Raw: ipc.AppendArgs(nil, nil, nil)}}
 		for range count {
 			x.Values = append(x.Values, ipc.Resolved{Value: value})

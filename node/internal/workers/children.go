@@ -1,13 +1,13 @@
 package workers
 
 import (
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/launch"
 )
 
 // childrenOf returns the function that serves the socket of a job.
-func (pool *Pool) childrenOf(job raygo.JobID) func(launch.Caller) {
+func (pool *Pool) childrenOf(job model.JobID) func(launch.Caller) {
 	return func(c launch.Caller) {
 		find := func(pid int) *conns.Parent { return pool.parentOf(job, c.Lineage(pid)) }
 		pool.Loop.Lock()
@@ -22,7 +22,7 @@ func (pool *Pool) childrenOf(job raygo.JobID) func(launch.Caller) {
 
 // parentOf returns what in a job has started a process, or nil if the process is not of that job. The loop must not
 // be held.
-func (pool *Pool) parentOf(job raygo.JobID, process launch.Lineage) *conns.Parent {
+func (pool *Pool) parentOf(job model.JobID, process launch.Lineage) *conns.Parent {
 	pool.Loop.Lock()
 	defer pool.Loop.Unlock()
 	j := pool.Jobs.Get(job)

@@ -7,12 +7,12 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/launch"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// The keys of Message and Stack in an encoded raygo.Failure.
+// The keys of Message and Stack in an encoded model.Failure.
 const (
 	failureMessageKey = 2
 	failureStackKey   = 6
@@ -20,10 +20,10 @@ const (
 
 // Explain appends a hint to a task's encoded error if isolation may have kept a file from the task. The kernel only
 // says "permission denied" or "no such file", and only the peer knows what it hides.
-func (w *worker) Explain(code raygo.Code, failure []byte) []byte {
+func (w *worker) Explain(code model.Code, failure []byte) []byte {
 	process, isolated := w.process.(*launch.Process)
-	var f raygo.Failure
-	if !isolated || code != raygo.CodeApp || ipc.Unmarshal(failure, &f) != nil {
+	var f model.Failure
+	if !isolated || code != model.CodeApp || ipc.Unmarshal(failure, &f) != nil {
 		return failure
 	}
 	why := cmp.Or(w.whyLeftBehind(f.Message), process.Denial(f.Message))
@@ -33,7 +33,7 @@ func (w *worker) Explain(code raygo.Code, failure []byte) []byte {
 	}
 	fields[failureMessageKey] = ipc.Marshal(f.Message + "\nraygo: " + why)
 	// Python shows its traceback in place of the message.
-	if slices.ContainsFunc(f.Causes, func(c raygo.Cause) bool { return c.Name == "python" }) {
+	if slices.ContainsFunc(f.Causes, func(c model.Cause) bool { return c.Name == "python" }) {
 		fields[failureStackKey] = ipc.Marshal(strings.TrimSuffix(f.Stack, "\n") + "\nraygo: " + why + "\n")
 	}
 	return ipc.Marshal(fields)

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
@@ -32,10 +32,10 @@ type authors struct {
 	// conn is nil until the worker has a spool.
 	conn atomic.Pointer[ipc.Conn]
 	// Only noteAuthor writes these, each for its stream, with openLines.mu held.
-	stdout, stderr raygo.TaskID
+	stdout, stderr model.TaskID
 }
 
-func (a *authors) of(stderr bool) *raygo.TaskID {
+func (a *authors) of(stderr bool) *model.TaskID {
 	if stderr {
 		return &a.stderr
 	}
@@ -58,7 +58,7 @@ func (w *worker) noteAuthor(stderr bool, endLine func()) {
 
 // writerOf returns the task and the function under which a stream's output is filed. The loop and openLines.mu
 // are held.
-func (w *worker) writerOf(stderr bool) (task raygo.TaskID, function string) {
+func (w *worker) writerOf(stderr bool) (task model.TaskID, function string) {
 	task, function, _ = w.pool.Loop.Core().RunsNow(w.id)
 	author := *w.authors.of(stderr)
 	if !task.IsZero() && !author.IsZero() && author.Job() == w.job.ID && w.actor.Load() == nil {
@@ -94,7 +94,7 @@ func (w *worker) takePiece(stderr bool, piece []byte, endsLine bool) (queued int
 	stored := lines.toStore(isOpen, piece)
 
 	w.hasPrinted.Store(true)
-	var task raygo.TaskID
+	var task model.TaskID
 	var function string
 	var source output.Worker
 	text := output.Text(piece)
@@ -142,7 +142,7 @@ func (l *openLines) toStore(isOpen *bool, piece []byte) []byte {
 var outputSubject = disk.Subject{What: "the output of tasks", Effect: "raygo logs lacks their latest lines"}
 
 // keep stores output, now or when the disk works again.
-func (w *worker) keep(source output.Worker, task raygo.TaskID, function string, text []byte) {
+func (w *worker) keep(source output.Worker, task model.TaskID, function string, text []byte) {
 	files := w.pool.Output
 	if err := files.Append(source, task, function, text); err != nil {
 		w.pool.Disk.Retry(outputSubject, err, files.CatchUp)
@@ -204,8 +204,8 @@ func (w *worker) KeepStack(r *ipc.Result) {
 	}
 	for i := range r.Outcomes {
 		v := &r.Outcomes[i].Value
-		var f raygo.Failure
-		if v.Kind != ipc.ValueFailed || v.Code != raygo.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil || f.Stack == "" {
+		var f model.Failure
+		if v.Kind != ipc.ValueFailed || v.Code != model.CodeApp || ipc.Unmarshal(v.Bytes, &f) != nil || f.Stack == "" {
 			continue
 		}
 		for line := range strings.Lines(f.Message + "\n" + f.Stack) {

@@ -21,8 +21,8 @@ import (
 	"log/slog"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/fetch"
 	"github.com/raygo/raygo/node/history"
 	"github.com/raygo/raygo/node/inspect"
@@ -121,7 +121,7 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 		w.doomed = true
 	case e.Over != "" && w.proc != nil && pool.Launcher != nil: // The job has ended: the worker may clean up.
 		w.cleansUp = true
-		why := raygo.Fail(raygo.CodeJobEnded, "the job is over: %s", e.Over)
+		why := model.Fail(model.CodeJobEnded, "the job is over: %s", e.Over)
 		w.proc.Send(func(b []byte) []byte { return ipc.AppendBody(b, ipc.TypeRefused, why) })
 		w.killAfter(ipc.CleanupOf(w.job.Cleanup))
 	case e.Kill || w.proc == nil:
@@ -131,7 +131,7 @@ func (pool *Pool) Stop(e *msg.StopWorker) {
 	default:
 		w.cleansUp = true
 		w.proc.Signal(ipc.TypeShutdown)
-		w.killAfter(raygo.ActorShutdown)
+		w.killAfter(model.ActorShutdown)
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/launch"
@@ -73,7 +73,7 @@ type script struct {
 }
 
 // beginScript makes the worker's next task its job's script. The loop is held.
-func (w *worker) beginScript(e *msg.Execute, o *raygo.Options) {
+func (w *worker) beginScript(e *msg.Execute, o *model.Options) {
 	s := &script{worker: w, mark: ipc.Mark{Task: e.Task, Award: e.Award}, attempt: e.Attempt}
 	if p, ok := w.process.(*launch.Process); ok {
 		s.cell = p.Script()
@@ -288,13 +288,13 @@ func (s *script) finish() {
 func (s *script) hasOneStream() bool { return s.job.Script.Metadata[ipc.SubmissionKey] != "" }
 
 // failure is how the script's task fails for an exit code; nil for 0. The loop is held.
-func (s *script) failure(code int) *raygo.Failure {
+func (s *script) failure(code int) *model.Failure {
 	if code == 0 {
 		return nil
 	}
 	reason := ipc.ScriptExited(code)
 	if s.overTime {
-		return raygo.Fail(raygo.CodeApp, "%s: it reached its time limit of %s", reason, s.job.Script.TimeLimit)
+		return model.Fail(model.CodeApp, "%s: it reached its time limit of %s", reason, s.job.Script.TimeLimit)
 	}
 	stderr := strings.TrimSpace(s.lastErrors)
 	if code == 1 && stderr != "" { // the code of an uncaught error, which Python and Go print last
@@ -303,7 +303,7 @@ func (s *script) failure(code int) *raygo.Failure {
 	if why := s.whyLeftBehind(stderr); why != "" && !strings.Contains(reason, why) {
 		reason += "; " + why
 	}
-	return raygo.Fail(raygo.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
+	return model.Fail(model.CodeApp, "%s", strings.ToValidUTF8(reason, "?"))
 }
 
 // manifest returns the record of how the script has ended. lost says that it was killed or
@@ -313,7 +313,7 @@ func (s *script) manifest(code int, lost bool) *ipc.Manifest {
 	end, restarts := ipc.Goodbye{State: ipc.JobUnknown}, s.job.Script.Restarts
 	switch {
 	case s.interrupted && !s.overTime && !s.evicted:
-		end, _ = ipc.ScriptEnd(raygo.Fail(raygo.CodeCancelled, "it was cancelled"))
+		end, _ = ipc.ScriptEnd(model.Fail(model.CodeCancelled, "it was cancelled"))
 	case !lost:
 		end, m.Job.ExitCode = ipc.ScriptEnd(s.failure(code))
 	case restarts >= 0 && int(s.attempt) >= restarts:

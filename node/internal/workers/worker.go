@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobfiles"
@@ -59,7 +59,7 @@ type worker struct {
 	// process is nil until the process has been started.
 	process process
 
-	lastPrinter raygo.TaskID // the last task that wrote output
+	lastPrinter model.TaskID // the last task that wrote output
 
 	// proc is the connection with the process. It is nil until the process has registered.
 	proc *conns.Proc
@@ -283,7 +283,7 @@ func (w *worker) welcome(p *conns.Proc, conn *ipc.Conn) (*probe.Worker, error) {
 	pid := w.process.PID()
 	w.pool.Loop.Turn(func() {
 		w.proc, w.probe = p, inside
-		var id raygo.ProcID
+		var id model.ProcID
 		if id, err = p.EnterWorker(w, w.id, pid, w.job); err == nil {
 			w.job.ShowInventory(hello.Inventory)
 			w.pool.Loop.Step(&msg.WorkerStarted{Worker: w.id, Proc: id, PID: pid})

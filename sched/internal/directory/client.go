@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -54,7 +54,7 @@ type request struct {
 func (d *Directory) ask(r msg.DirectoryRequest) {
 	failure := validate(&r)
 	if len(d.requests) >= maxRequests {
-		failure = raygo.Fail(raygo.CodeQueueFull,
+		failure = model.Fail(model.CodeQueueFull,
 			"%d requests of this peer wait for the name registry, which is the limit", maxRequests)
 	}
 	if failure != nil {

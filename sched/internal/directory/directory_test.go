@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -36,9 +36,9 @@ func (m *machine) waits(long time.Duration, reason string) {
 }
 
 // actor gets or creates one within a second.
-func (m *machine) actor(name string) (id raygo.TaskID) {
+func (m *machine) actor(name string) (id model.TaskID) {
 	m.w.t.Helper()
-	m.getOrCreate(nameKey(name), func(actor raygo.TaskID, _ bool) { id = actor })
+	m.getOrCreate(nameKey(name), func(actor model.TaskID, _ bool) { id = actor })
 	m.w.run(time.Second)
 	if id.IsZero() {
 		m.w.t.Fatalf("%s gets no actor %q", m.id, name)
@@ -97,7 +97,7 @@ func TestNamesFromBeforeTheDirectoryAreKept(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	m := w.add()
 	m.start()
-	actor := raygo.NewTaskID(m.job, 1, 1)
+	actor := model.NewTaskID(m.job, 1, 1)
 	m.actors[nameKey("a")] = actor
 	w.run(time.Second)
 	if w.machines[0].actor("a") != actor {
@@ -109,11 +109,11 @@ func TestNoNameIsGivenBeforeASlowPeerHasReported(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	m := w.add()
 	m.start()
-	old := raygo.NewTaskID(m.job, 1, 1)
+	old := model.NewTaskID(m.job, 1, 1)
 	m.actors[nameKey("a")], m.slow = old, 3*time.Second
 	w.run(time.Second)
-	var got raygo.TaskID
-	w.machines[0].getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got = actor })
+	var got model.TaskID
+	w.machines[0].getOrCreate(nameKey("a"), func(actor model.TaskID, _ bool) { got = actor })
 	w.run(10 * time.Second)
 	if got != old {
 		t.Fatalf("the name is of actor %s, and was of %s", got, old)
@@ -135,7 +135,7 @@ func TestALateAnswerDoesNotFreeANewClaim(t *testing.T) {
 	if a, why := claimant.try(claim, 500*time.Millisecond); a == nil {
 		t.Fatalf("the claim has no answer: %s", why)
 	}
-	rival.getOrCreate(k, func(raygo.TaskID, bool) { t.Error("another job has got the name") })
+	rival.getOrCreate(k, func(model.TaskID, bool) { t.Error("another job has got the name") })
 	w.run(10 * time.Second)
 }
 
@@ -164,13 +164,13 @@ func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 func TestAFullUserLeavesRoomForOthers(t *testing.T) {
 	m := newWorld(t, 1, 1).machines[0]
 	large := strings.Repeat("x", msg.MaxDirectoryValue)
-	if f := m.ask(msg.PutValue, valueKey("k"), large+"x").Failure; f == nil || f.Code != raygo.CodeRefused {
+	if f := m.ask(msg.PutValue, valueKey("k"), large+"x").Failure; f == nil || f.Code != model.CodeRefused {
 		t.Fatalf("too large a value: %v", f)
 	}
 	for i := range maxBytes/userShare/len(large) - 1 {
 		m.put(fmt.Sprint("k", i), large)
 	}
-	if f := m.ask(msg.PutValue, valueKey("last"), large).Failure; f == nil || f.Code != raygo.CodeQueueFull {
+	if f := m.ask(msg.PutValue, valueKey("last"), large).Failure; f == nil || f.Code != model.CodeQueueFull {
 		t.Fatalf("one value too many: %v", f)
 	}
 	bobs := msg.Key{Kind: msg.ValueKey, User: "bob", Name: "k0"}
@@ -188,7 +188,7 @@ func someEntries() entries {
 	return entries{}.
 		founding(msg.Founding{Generation: 2, Peers: 3, ID: 5, Inherits: []msg.Fence{{Founding: 7, Number: 8}}}, 8).
 		number(ratifyEntry).
-		claim(nameKey("a"), claim{job: raygo.JobID{1}, fence: 9, claimants: []string{"p"}, peers: []string{"q"}}).
+		claim(nameKey("a"), claim{job: model.JobID{1}, fence: 9, claimants: []string{"p"}, peers: []string{"q"}}).
 		value(valueKey("k"), value{[]byte("v"), msg.Fence{Founding: 5, Number: 10}}).
 		delete(valueKey("x")).
 		receipt(requestID{"p", 11}, 1)
@@ -219,7 +219,7 @@ func FuzzEntries(f *testing.F) {
 func inLargeWorld(t *testing.T) (w *world, holder *machine) {
 	w = startWorld(t, 1, 40, true)
 	holder = w.machines[20]
-	holder.getOrCreate(nameKey("a"), func(raygo.TaskID, bool) {})
+	holder.getOrCreate(nameKey("a"), func(model.TaskID, bool) {})
 	w.run(time.Minute)
 	w.restIdle()
 	w.dials = 0
@@ -264,7 +264,7 @@ func TestAPeerWithANameKeepsItsLinkToTheLeaderConnected(t *testing.T) {
 func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 	w, holder := inLargeWorld(t)
 	owner, follower := w.machine(holder.d.View().Leader), w.machines[30]
-	owner.getOrCreate(nameKey("b"), func(raygo.TaskID, bool) {})
+	owner.getOrCreate(nameKey("b"), func(model.TaskID, bool) {})
 	w.run(time.Second)
 	follower.logs = append(follower.logs, owner.job)
 	w.end(msg.PeerDead{Refused: true}, owner)
@@ -281,7 +281,7 @@ func TestANameOutlastsAnOutageOfAllLinks(t *testing.T) {
 		w.run(10 * time.Second)
 		isNoVoter := func(m *machine) bool { return m.d.voter == nil }
 		holder := w.machines[slices.IndexFunc(w.machines, isNoVoter)]
-		holder.getOrCreate(nameKey("till"), func(raygo.TaskID, bool) {})
+		holder.getOrCreate(nameKey("till"), func(model.TaskID, bool) {})
 		w.run(10 * time.Second)
 		for i, m := range w.machines {
 			m.side = i
@@ -290,7 +290,7 @@ func TestANameOutlastsAnOutageOfAllLinks(t *testing.T) {
 		w.run(2 * time.Minute)
 
 		var answers []bool
-		note := func(_ raygo.TaskID, isCreated bool) { answers = append(answers, isCreated) }
+		note := func(_ model.TaskID, isCreated bool) { answers = append(answers, isCreated) }
 		w.machines[0].getOrCreate(nameKey("till"), note)
 		w.cut(holder)
 		w.run(4 * time.Second)

@@ -4,17 +4,17 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 func TestPeersThatAllAskAtOnceFoundOneDirectory(t *testing.T) {
 	w := newWorld(t, 1, 0)
-	got := map[raygo.TaskID]int{}
+	got := map[model.TaskID]int{}
 	for range 20 {
 		m := w.add()
 		m.start()
-		m.getOrCreate(nameKey("a"), func(actor raygo.TaskID, _ bool) { got[actor]++ })
+		m.getOrCreate(nameKey("a"), func(actor model.TaskID, _ bool) { got[actor]++ })
 	}
 	w.run(3 * time.Second)
 	if len(w.foundings) != 1 || got[w.machines[0].actor("a")] != 20 {

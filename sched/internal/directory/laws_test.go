@@ -9,7 +9,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -197,7 +197,7 @@ func (p *programs) act() {
 	for _, m := range p.someOf(p.running()) {
 		switch name := contested[p.rand.IntN(len(contested))]; p.rand.IntN(5) {
 		case 0:
-			m.getOrCreate(name, func(_ raygo.TaskID, created bool) {
+			m.getOrCreate(name, func(_ model.TaskID, created bool) {
 				if created && len(p.holders(name)) > 1 && !p.givesUp {
 					p.t.Fatalf("%s has made a second actor %q", m.id, name.Name)
 				}

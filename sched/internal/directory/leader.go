@@ -3,7 +3,7 @@ package directory
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -110,7 +110,7 @@ func (l *leader) accept(w *waiter) {
 	l.open[w.from][w.ID] = w
 	failure := validate(w.DirectoryRequest)
 	if len(l.open[w.from]) > maxRequests {
-		failure = raygo.Fail(raygo.CodeQueueFull,
+		failure = model.Fail(model.CodeQueueFull,
 			"%d requests of peer %s wait for the name registry, which is the limit",
 			maxRequests, w.from)
 	}
@@ -200,17 +200,17 @@ func (l *leader) explain(w *waiter, why string) {
 }
 
 // validate says what is wrong with a request, or is nil.
-func validate(r *msg.DirectoryRequest) *raygo.Failure {
+func validate(r *msg.DirectoryRequest) *model.Failure {
 	isAboutValues := r.Op >= msg.GetValue
 	switch {
 	case r.Op < msg.FindName || r.Op > msg.ListKeys || isAboutValues != (r.Key.Kind == msg.ValueKey):
-		return raygo.Fail(raygo.CodeRefused,
+		return model.Fail(model.CodeRefused,
 			"the name registry has no operation %d for keys of kind %d", r.Op, r.Key.Kind)
 	case !fits(r.Key):
-		return raygo.Fail(raygo.CodeRefused, "a key and a namespace may have %d bytes each, and these have %d and %d",
+		return model.Fail(model.CodeRefused, "a key and a namespace may have %d bytes each, and these have %d and %d",
 			maxKey, len(r.Key.Name), len(r.Key.Namespace))
 	case len(r.Value) > msg.MaxDirectoryValue:
-		return raygo.Fail(raygo.CodeRefused, "the value of key %q has %d bytes, and the limit is %d MiB: keep larger "+
+		return model.Fail(model.CodeRefused, "the value of key %q has %d bytes, and the limit is %d MiB: keep larger "+
 			"data in an object or a file", r.Key.Name, len(r.Value), msg.MaxDirectoryValue>>20)
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -125,7 +125,7 @@ func (l *leader) takeReport(from string, r *msg.NameReport) {
 }
 
 // addKeeper notes that a peer keeps the logs of some jobs, so that it is asked about their names.
-func (l *leader) addKeeper(peer string, jobs []raygo.JobID) {
+func (l *leader) addKeeper(peer string, jobs []model.JobID) {
 	if len(jobs) == 0 {
 		return
 	}
@@ -224,7 +224,7 @@ func (l *leader) checkAnew(k msg.Key) {
 }
 
 // askAbout sends the round's question to those of the peers that have not had it.
-func (l *leader) askAbout(ck *check, job raygo.JobID, peers []string) {
+func (l *leader) askAbout(ck *check, job model.JobID, peers []string) {
 	for _, peer := range peers {
 		if _, asked := ck.answers[peer]; !asked {
 			ck.answers[peer] = nil

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -20,7 +20,7 @@ func nameKey(name string) msg.Key { return msg.Key{User: "ann", Namespace: "shop
 func valueKey(key string) msg.Key { return msg.Key{Kind: msg.ValueKey, User: "ann", Name: key} }
 
 // getOrCreate claims a name as a program does. It calls then with the actor that has it.
-func (m *machine) getOrCreate(k msg.Key, then func(actor raygo.TaskID, created bool)) {
+func (m *machine) getOrCreate(k msg.Key, then func(actor model.TaskID, created bool)) {
 	m.claims[k]++
 	r := msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: m.job, Peers: []string{m.id}}
 	m.do(m.request(r, func(a *msg.DirectoryAnswer) {
@@ -32,7 +32,7 @@ func (m *machine) getOrCreate(k msg.Key, then func(actor raygo.TaskID, created b
 		m.later(m.w.upTo(50*time.Millisecond), func() {
 			_, exists := m.actors[k]
 			if !exists {
-				m.actors[k] = raygo.NewTaskID(m.job, 1, uint32(m.w.number()))
+				m.actors[k] = model.NewTaskID(m.job, 1, uint32(m.w.number()))
 				m.w.fences[m.actors[k]] = a.Fence
 			}
 			m.claims[k]--

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -42,7 +42,7 @@ type state struct {
 
 // claim says which job has a name.
 type claim struct {
-	job   raygo.JobID
+	job   model.JobID
 	fence uint64
 
 	// claimants are the peers whose processes may be about to use the name.
@@ -265,7 +265,7 @@ func (r *reader) key() msg.Key {
 	return msg.Key{Kind: msg.KeyKind(r.number()), User: r.text(), Namespace: r.text(), Name: r.text()}
 }
 
-func (r *reader) job() (id raygo.JobID) {
+func (r *reader) job() (id model.JobID) {
 	copy(id[:], r.bytes())
 	return id
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -24,12 +24,12 @@ const (
 
 // roomFor returns nil if a user may add more to the directory, and otherwise the failure that names
 // the bound.
-func (s *state) roomFor(user string, more usage) *raygo.Failure {
+func (s *state) roomFor(user string, more usage) *model.Failure {
 	within := func(u usage, share int) bool {
 		return u.names <= maxNames/share && u.keys <= maxKeys/share && u.bytes <= maxBytes/share
 	}
-	full := func(whom string, u usage, share int) *raygo.Failure {
-		return raygo.Fail(raygo.CodeQueueFull, "the name registry is full for %s, with %d of %d names, %d of %d keys "+
+	full := func(whom string, u usage, share int) *model.Failure {
+		return model.Fail(model.CodeQueueFull, "the name registry is full for %s, with %d of %d names, %d of %d keys "+
 			"and %d of %d bytes: delete keys, or end named actors",
 			whom, u.names, maxNames/share, u.keys, maxKeys/share, u.bytes, maxBytes/share)
 	}
@@ -116,7 +116,7 @@ func listOf(keys []msg.Key) *msg.DirectoryAnswer {
 		a.List, size = append(a.List, k.Name), size+len(k.Name)
 	}
 	if size > maxList {
-		return &msg.DirectoryAnswer{Failure: raygo.Fail(raygo.CodeQueueFull,
+		return &msg.DirectoryAnswer{Failure: model.Fail(model.CodeQueueFull,
 			"the %d keys with this prefix do not fit one answer: ask for a longer prefix", len(keys))}
 	}
 	return a

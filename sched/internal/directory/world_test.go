@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sched/replica"
@@ -25,7 +25,7 @@ type world struct {
 	numbers  uint64
 
 	foundings map[uint64]msg.Founding // those that have stored something
-	fences    map[raygo.TaskID]uint64 // of the claim behind each actor
+	fences    map[model.TaskID]uint64 // of the claim behind each actor
 	lost      []*msg.NameLost
 	emptied   int
 
@@ -69,10 +69,10 @@ type process struct {
 	wakeAt      time.Time
 	seeksNewest bool
 
-	job     raygo.JobID
-	actors  map[msg.Key]raygo.TaskID
+	job     model.JobID
+	actors  map[msg.Key]model.TaskID
 	claims  map[msg.Key]int
-	logs    []raygo.JobID // of other machines' jobs
+	logs    []model.JobID // of other machines' jobs
 	waiting map[uint64]func(*msg.DirectoryAnswer)
 }
 
@@ -82,7 +82,7 @@ func startWorld(t *testing.T, seed uint64, size int, rests bool) *world {
 	w := &world{
 		rests: rests,
 		t:     t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
-		wires: map[[2]*machine]*wire{}, foundings: map[uint64]msg.Founding{}, fences: map[raygo.TaskID]uint64{},
+		wires: map[[2]*machine]*wire{}, foundings: map[uint64]msg.Founding{}, fences: map[model.TaskID]uint64{},
 	}
 	for range size {
 		w.add().start()
@@ -183,7 +183,7 @@ func (w *world) link(a, b *machine) {
 // describe tells a machine of its link to another.
 func (m *machine) describe(o *machine) {
 	m.do(&msg.PeerUp{
-		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]raygo.Quantity{}, Transient: o.transient,
+		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]model.Quantity{}, Transient: o.transient,
 		Draining: o.d.drains(o.id), Resting: m.w.wires[[2]*machine{m, o}].rests,
 	})
 }
@@ -236,7 +236,7 @@ func (w *world) cut(side ...*machine) {
 
 func (m *machine) start() {
 	p := &process{
-		step: msg.Step{Grace: msg.DefaultGrace, Drains: msg.Drains{}}, actors: map[msg.Key]raygo.TaskID{},
+		step: msg.Step{Grace: msg.DefaultGrace, Drains: msg.Drains{}}, actors: map[msg.Key]model.TaskID{},
 		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.DirectoryAnswer){},
 	}
 	number := m.w.number()

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,20 +21,20 @@ type Host interface {
 	// Placed says that all bundles of a try are reserved. The Placer has forgotten the group.
 	Placed(h msg.Holding, spots []Spot)
 	// Infeasible says, once for each set of options, that no peers could hold a group even if they were idle.
-	Infeasible(group raygo.TaskID, why string)
+	Infeasible(group model.TaskID, why string)
 }
 
 // Placer has the groups of one job that lack bundles. It is not safe for concurrent use.
 type Placer struct {
 	step *msg.Step
 	host Host
-	job  raygo.JobID
+	job  model.JobID
 	self string
 
 	// waiting and byID have a *want for each group that lacks bundles. waiting is in order of
 	// arrival, and arrivals counts the wants so far.
 	waiting  list.List
-	byID     map[raygo.TaskID]*want
+	byID     map[model.TaskID]*want
 	arrivals uint64
 
 	// shapes has the same groups by the bundles that they lack. No shape in it is empty.
@@ -94,7 +94,7 @@ type Placer struct {
 // want is a group that lacks bundles.
 type want struct {
 	*shape
-	id raygo.TaskID
+	id model.TaskID
 
 	// since is when the group began to wait, and arrival is its number in Placer.arrivals.
 	since   time.Time
@@ -114,17 +114,17 @@ type want struct {
 const termShift = 40
 
 // New makes a placer for the owner of a job in some term.
-func New(step *msg.Step, host Host, job raygo.JobID, self string, term uint64) *Placer {
+func New(step *msg.Step, host Host, job model.JobID, self string, term uint64) *Placer {
 	return &Placer{
 		step: step, host: host, job: job, self: self, number: term << termShift,
-		byID: map[raygo.TaskID]*want{}, shapes: map[string]*shape{}, warned: map[string]bool{},
+		byID: map[model.TaskID]*want{}, shapes: map[string]*shape{}, warned: map[string]bool{},
 		trying: map[*want]bool{},
 	}
 }
 
 // Want has a group's bundles placed that have no peer in at. It replaces what was wanted for it before.
 func (p *Placer) Want(
-	id raygo.TaskID, options *raygo.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
+	id model.TaskID, options *model.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
 ) {
 	p.arrivals++
 	w := &want{id: id, since: p.step.Now, arrival: p.arrivals}
@@ -144,7 +144,7 @@ func (p *Placer) Want(
 }
 
 // Forget stops the work for a group that was removed. If it held anything, others may fit where it was.
-func (p *Placer) Forget(id raygo.TaskID) {
+func (p *Placer) Forget(id model.TaskID) {
 	w := p.byID[id]
 	held := w == nil || w.try != nil || w.repair
 	if w != nil {

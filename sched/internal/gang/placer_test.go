@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -18,12 +18,12 @@ type onePeer struct {
 	placed  bool
 }
 
-var oneCPU = msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: raygo.Unit}}
+var oneCPU = msg.Space{Amounts: map[string]model.Quantity{model.CPU: model.Unit}}
 
 func (*onePeer) Prospect(string) Prospect        { return Prospect{} }
 func (*onePeer) Machines() []Machine             { return []Machine{{Peer: "peer", Room: oneCPU}} }
 func (h *onePeer) Placed(msg.Holding, []Spot)    { h.placed = true }
-func (*onePeer) Infeasible(raygo.TaskID, string) {}
+func (*onePeer) Infeasible(model.TaskID, string) {}
 
 func (h *onePeer) Send(_ string, m msg.Message) {
 	switch m := m.(type) {
@@ -36,9 +36,9 @@ func (h *onePeer) Send(_ string, m msg.Message) {
 
 func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
 	host, step := &onePeer{}, &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
-	p := New(step, host, raygo.JobID{1}, "self", 1)
-	options := &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: raygo.Unit}}}
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", []string{""}, false)
+	p := New(step, host, model.JobID{1}, "self", 1)
+	options := &model.GroupOptions{Bundles: []model.Bundle{{CPU: model.Unit}}}
+	p.Want(model.NewTaskID(model.JobID{1}, 1, 1), options, "", []string{""}, false)
 
 	for _, refusal := range []string{"another job was quicker", ""} {
 		step.Now = step.Now.Add(pauseFirst * 4)
@@ -55,14 +55,14 @@ func TestAGroupIsPlacedOnlyWhenItsPeerHasReserved(t *testing.T) {
 type fourGPUs struct{ onePeer }
 
 func (*fourGPUs) Machines() []Machine {
-	return []Machine{{Peer: "peer", Room: msg.Space{GPUs: slices.Repeat([]raygo.Quantity{raygo.Unit}, 4)}}}
+	return []Machine{{Peer: "peer", Room: msg.Space{GPUs: slices.Repeat([]model.Quantity{model.Unit}, 4)}}}
 }
 
 func TestAGroupThatHasChosenTooFewGPUsIsToldSo(t *testing.T) {
 	for bundles, want := range map[int]bool{2: false, 3: true} {
 		host, step := &fourGPUs{}, &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
-		p, id := New(step, host, raygo.JobID{1}, "self", 1), raygo.NewTaskID(raygo.JobID{1}, 1, 1)
-		options := &raygo.GroupOptions{Bundles: slices.Repeat([]raygo.Bundle{{GPU: raygo.Unit}}, bundles)}
+		p, id := New(step, host, model.JobID{1}, "self", 1), model.NewTaskID(model.JobID{1}, 1, 1)
+		options := &model.GroupOptions{Bundles: slices.Repeat([]model.Bundle{{GPU: model.Unit}}, bundles)}
 		p.Want(id, options, "GPU=2,3", make([]string, bundles), false)
 		if why, infeasible := p.Why(id); infeasible != want || !strings.Contains(why, "allows only GPU=2,3") {
 			t.Errorf("%d bundles: %q, %t", bundles, why, infeasible)

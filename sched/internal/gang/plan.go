@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -31,22 +31,22 @@ type Spot struct {
 //
 // The strict strategies, and groups of equal bundles, are planned whenever a plan exists. Otherwise this is
 // bin packing, and the search gives up after maxSteps.
-func Plan(group *raygo.GroupOptions, at []string, machines []Machine) []Spot {
+func Plan(group *model.GroupOptions, at []string, machines []Machine) []Spot {
 	p := newProblem(group, at, machines)
 	var solved bool
 	switch group.Strategy {
-	case raygo.GroupStrictPack:
+	case model.GroupStrictPack:
 		solved = p.together()
-	case raygo.GroupStrictSpread:
+	case model.GroupStrictSpread:
 		solved = p.apart()
-	case raygo.GroupPack:
+	case model.GroupPack:
 		if len(p.items) == len(at) { // No bundle has a place yet, so all may fit one machine.
 			solved = p.together()
 		}
 		if !solved {
 			solved = p.search(fullerFirst)
 		}
-	case raygo.GroupSpread:
+	case model.GroupSpread:
 		solved = p.apart()
 		if !solved {
 			solved = p.search(emptierFirst)
@@ -63,7 +63,7 @@ func Plan(group *raygo.GroupOptions, at []string, machines []Machine) []Spot {
 }
 
 // Unmatched lists the bundles that are left over when as many as possible get a machine of their own.
-func Unmatched(group *raygo.GroupOptions, at []string, machines []Machine) (bundles []int) {
+func Unmatched(group *model.GroupOptions, at []string, machines []Machine) (bundles []int) {
 	p := newProblem(group, at, machines)
 	p.apart()
 	for _, it := range p.items {
@@ -100,8 +100,8 @@ type item struct {
 
 // kind is what equal bundles ask for. amounts has the resources but GPUs, in the order of resourceNames.
 type kind struct {
-	amounts  []raygo.Quantity
-	gpu      raygo.Quantity
+	amounts  []model.Quantity
+	gpu      model.Quantity
 	selector string
 
 	// count is the number of such bundles. bins are the machines that match selector, and that had
@@ -113,8 +113,8 @@ type kind struct {
 // bin is a machine with what the plan so far has left of it.
 type bin struct {
 	peer    string
-	amounts []raygo.Quantity
-	gpus    []raygo.Quantity
+	amounts []model.Quantity
+	gpus    []model.Quantity
 
 	// bundles counts the group's bundles at this machine, whether they were placed earlier or by
 	// this plan.
@@ -130,7 +130,7 @@ type bin struct {
 
 // newProblem prepares the search for the bundles that have no peer in at. It sorts the machines
 // from the best, and the bundles from the hardest: the one that fits the fewest machines.
-func newProblem(group *raygo.GroupOptions, at []string, machines []Machine) *problem {
+func newProblem(group *model.GroupOptions, at []string, machines []Machine) *problem {
 	p := &problem{}
 	names := resourceNames(group)
 	placed := map[string]int{}
@@ -163,17 +163,17 @@ func newProblem(group *raygo.GroupOptions, at []string, machines []Machine) *pro
 }
 
 // resourceNames are all that the group asks for but GPUs. CPU comes first.
-func resourceNames(group *raygo.GroupOptions) []string {
-	custom := map[string]raygo.Quantity{}
+func resourceNames(group *model.GroupOptions) []string {
+	custom := map[string]model.Quantity{}
 	for i := range group.Bundles {
 		maps.Copy(custom, group.Bundles[i].Custom)
 	}
-	return append([]string{raygo.CPU, raygo.Memory}, slices.Sorted(maps.Keys(custom))...)
+	return append([]string{model.CPU, model.Memory}, slices.Sorted(maps.Keys(custom))...)
 }
 
 // kindOf finds or adds the kind of a bundle. names are the resources, in the order of kind.amounts.
-func (p *problem) kindOf(b *raygo.Bundle, names []string) *kind {
-	amounts := []raygo.Quantity{b.CPU, raygo.Quantity(b.Memory)}
+func (p *problem) kindOf(b *model.Bundle, names []string) *kind {
+	amounts := []model.Quantity{b.CPU, model.Quantity(b.Memory)}
 	for _, name := range names[len(amounts):] {
 		amounts = append(amounts, b.Custom[name])
 	}
@@ -221,18 +221,18 @@ func matches(selector string, labels map[string]string) bool {
 
 // roomFor counts how many more bundles of a kind fit the bin.
 func (b *bin) roomFor(k *kind) int {
-	n := raygo.Quantity(math.MaxInt32)
+	n := model.Quantity(math.MaxInt32)
 	for i, q := range k.amounts {
 		if q > 0 {
 			n = min(n, b.amounts[i]/q)
 		}
 	}
 	if k.gpu > 0 {
-		var pieces raygo.Quantity
+		var pieces model.Quantity
 		for _, free := range b.gpus {
-			pieces += free / min(k.gpu, raygo.Unit)
+			pieces += free / min(k.gpu, model.Unit)
 		}
-		n = min(n, pieces/max(1, k.gpu/raygo.Unit))
+		n = min(n, pieces/max(1, k.gpu/model.Unit))
 	}
 	return int(n)
 }
@@ -240,12 +240,12 @@ func (b *bin) roomFor(k *kind) int {
 // put places an item that fits. It returns the function that takes it out again.
 func (b *bin) put(it *item) (undo func()) {
 	gpus := msg.ChooseGPUs(b.gpus, it.gpu)
-	add := func(sign raygo.Quantity) {
+	add := func(sign model.Quantity) {
 		for i, q := range it.amounts {
 			b.amounts[i] += sign * q
 		}
 		for _, i := range gpus {
-			b.gpus[i] += sign * min(it.gpu, raygo.Unit)
+			b.gpus[i] += sign * min(it.gpu, model.Unit)
 		}
 		b.bundles -= int(sign)
 	}
@@ -258,7 +258,7 @@ func (b *bin) put(it *item) (undo func()) {
 }
 
 // deduct takes a bundle that fits out of a machine's room.
-func deduct(room *msg.Space, b *raygo.Bundle) {
+func deduct(room *msg.Space, b *model.Bundle) {
 	amounts := b.Amounts()
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
 		if has, ok := room.Amounts[name]; ok {
@@ -266,6 +266,6 @@ func deduct(room *msg.Space, b *raygo.Bundle) {
 		}
 	}
 	for _, i := range msg.ChooseGPUs(room.GPUs, b.GPU) {
-		room.GPUs[i] -= min(b.GPU, raygo.Unit)
+		room.GPUs[i] -= min(b.GPU, model.Unit)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -148,7 +148,7 @@ func commonDevices(wants []*want) msg.DeviceChoice {
 // packsHere reports whether a new group that is to be packed fits this peer, so that no other has to be
 // asked.
 func packsHere(w *want, here []Machine) bool {
-	packs := w.options.Strategy == raygo.GroupPack || w.options.Strategy == raygo.GroupStrictPack
+	packs := w.options.Strategy == model.GroupPack || w.options.Strategy == model.GroupStrictPack
 	firstTry := !w.repair && w.refusal == ""
 	stays := !slices.ContainsFunc(here, isTransient)
 	return packs && firstTry && stays && w.options.Prefer == "" && Plan(w.options, w.at, here) != nil
@@ -175,12 +175,12 @@ func (p *Placer) Capacity(peer string, m *msg.Capacity) {
 
 // within is a copy of what a peer says it has, cut to what it could have.
 func within(reported, total *msg.Space) msg.Space {
-	room := msg.Space{Amounts: map[string]raygo.Quantity{}}
+	room := msg.Space{Amounts: map[string]model.Quantity{}}
 	for name, most := range total.Amounts {
 		room.Amounts[name] = max(0, min(reported.Amounts[name], most))
 	}
 	for _, q := range reported.GPUs[:min(len(reported.GPUs), len(total.GPUs))] {
-		room.GPUs = append(room.GPUs, max(0, min(q, raygo.Unit)))
+		room.GPUs = append(room.GPUs, max(0, min(q, model.Unit)))
 	}
 	return room
 }

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 const (
@@ -27,7 +27,7 @@ type Prospect struct {
 	// Rests says that a question to the peer costs a dial.
 	Rests bool
 	// Free is what was free there by the last gossip, or nil.
-	Free map[string]raygo.Quantity
+	Free map[string]model.Quantity
 }
 
 // sample chooses the other peers to ask, among those that could hold a bundle of some group.
@@ -81,7 +81,7 @@ func (p *Placer) promising(wants []*want, among []Machine) (all []Machine) {
 	var lists [][]Machine
 	for _, b := range kindsOf(wants) {
 		could := map[string]bool{}
-		for _, bin := range newProblem(&raygo.GroupOptions{Bundles: []raygo.Bundle{b}}, []string{""}, among).bins {
+		for _, bin := range newProblem(&model.GroupOptions{Bundles: []model.Bundle{b}}, []string{""}, among).bins {
 			could[bin.peer] = true
 		}
 		needs := b.Amounts()
@@ -100,10 +100,10 @@ func (p *Placer) promising(wants []*want, among []Machine) (all []Machine) {
 }
 
 // kindsOf returns up to maxKinds different bundles that have no place.
-func kindsOf(wants []*want) (kinds []raygo.Bundle) {
+func kindsOf(wants []*want) (kinds []model.Bundle) {
 	for _, w := range wants {
 		for i, b := range w.options.Bundles {
-			isAlike := func(k raygo.Bundle) bool {
+			isAlike := func(k model.Bundle) bool {
 				return k.Selector == b.Selector && maps.Equal(k.Amounts(), b.Amounts())
 			}
 			if w.at[i] == "" && len(kinds) < maxKinds && !slices.ContainsFunc(kinds, isAlike) {
@@ -114,7 +114,7 @@ func kindsOf(wants []*want) (kinds []raygo.Bundle) {
 	return kinds
 }
 
-func (p Prospect) covers(needs map[string]raygo.Quantity) bool {
+func (p Prospect) covers(needs map[string]model.Quantity) bool {
 	short := 0
 	for name, q := range needs {
 		if q > p.Free[name] {

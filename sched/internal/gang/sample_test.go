@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -60,9 +60,9 @@ func (h *fullCluster) run(p *Placer, d time.Duration) {
 func TestAGroupThatWaitsLongKeepsFewLinksAwakeAndFindsRoom(t *testing.T) {
 	step := &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
 	host := &fullCluster{step: step, asked: map[string]time.Time{}, surveys: map[string]uint64{}}
-	p := New(step, host, raygo.JobID{1}, "self", 1)
-	options := &raygo.GroupOptions{Bundles: []raygo.Bundle{{CPU: raygo.Unit}}}
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", []string{""}, false)
+	p := New(step, host, model.JobID{1}, "self", 1)
+	options := &model.GroupOptions{Bundles: []model.Bundle{{CPU: model.Unit}}}
+	p.Want(model.NewTaskID(model.JobID{1}, 1, 1), options, "", []string{""}, false)
 	host.run(p, 2*time.Minute)
 
 	awake := 0
@@ -88,7 +88,7 @@ type mixedCluster struct{ fullCluster }
 func (h *mixedCluster) Machines() []Machine {
 	all := h.fullCluster.Machines()
 	for i := range 8 {
-		all[100*i].Room = msg.Space{Amounts: map[string]raygo.Quantity{raygo.CPU: raygo.Unit, "tape": raygo.Unit}}
+		all[100*i].Room = msg.Space{Amounts: map[string]model.Quantity{model.CPU: model.Unit, "tape": model.Unit}}
 	}
 	return all
 }
@@ -98,10 +98,10 @@ func (*mixedCluster) Prospect(string) Prospect { return Prospect{Rests: true, Fr
 func TestARoundAsksAllPeersThatAScarceBundleFits(t *testing.T) {
 	step := &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}
 	host := &mixedCluster{fullCluster{step: step, asked: map[string]time.Time{}, surveys: map[string]uint64{}}}
-	tape := raygo.Bundle{Custom: map[string]raygo.Quantity{"tape": raygo.Unit}}
-	options := &raygo.GroupOptions{Bundles: append([]raygo.Bundle{{CPU: raygo.Unit}}, tape, tape, tape)}
-	p := New(step, host, raygo.JobID{1}, "self", 1)
-	p.Want(raygo.NewTaskID(raygo.JobID{1}, 1, 1), options, "", make([]string, 4), false)
+	tape := model.Bundle{Custom: map[string]model.Quantity{"tape": model.Unit}}
+	options := &model.GroupOptions{Bundles: append([]model.Bundle{{CPU: model.Unit}}, tape, tape, tape)}
+	p := New(step, host, model.JobID{1}, "self", 1)
+	p.Want(model.NewTaskID(model.JobID{1}, 1, 1), options, "", make([]string, 4), false)
 	for i := range 8 {
 		if peer := fmt.Sprint("peer", 100*i); host.surveys[peer] == 0 {
 			t.Errorf("%s was not asked", peer)

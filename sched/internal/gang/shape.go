@@ -7,7 +7,7 @@ import (
 	"iter"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -27,7 +27,7 @@ const maxWarned = 1024
 type shape struct {
 	// key is the shape's key in Placer.shapes.
 	key     string
-	options *raygo.GroupOptions
+	options *model.GroupOptions
 	devices msg.DeviceChoice
 	at      []string
 
@@ -72,7 +72,7 @@ func untriedFrom(e *list.Element) *want {
 
 // shapeOf finds or makes the shape of a group.
 func (p *Placer) shapeOf(
-	id raygo.TaskID, options *raygo.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
+	id model.TaskID, options *model.GroupOptions, devices msg.DeviceChoice, at []string, repair bool,
 ) *shape {
 	key := id.String()
 	if !repair {

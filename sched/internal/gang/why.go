@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
 // Why says in a sentence why a group lacks bundles, and whether it would even if all peers were idle.
-func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
+func (p *Placer) Why(id model.TaskID) (why string, infeasible bool) {
 	switch w := p.byID[id]; {
 	case w == nil:
 		return "", false
@@ -30,7 +30,7 @@ func (p *Placer) Why(id raygo.TaskID) (why string, infeasible bool) {
 const noRoom = "it fits the peers, but groups, actors or long-running tasks hold the resources"
 
 // TooLarge reports whether no peer could hold some bundle of a group, with those that must be beside it.
-func (p *Placer) TooLarge(id raygo.TaskID) bool { return p.byID[id] != nil && p.byID[id].tooLarge }
+func (p *Placer) TooLarge(id model.TaskID) bool { return p.byID[id] != nil && p.byID[id].tooLarge }
 
 // verdict is whether idle machines could hold the bundles of a group that have no place.
 type verdict struct {
@@ -42,7 +42,7 @@ type verdict struct {
 
 // verdictOn says whether and why the bundles that have no peer in at could not be placed on
 // machines.
-func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v verdict) {
+func verdictOn(group *model.GroupOptions, at []string, machines []Machine) (v verdict) {
 	if Plan(group, at, machines) != nil {
 		return v
 	}
@@ -53,9 +53,9 @@ func verdictOn(group *raygo.GroupOptions, at []string, machines []Machine) (v ve
 		v.tooLarge = true
 		v.infeasible = fmt.Sprintf("bundle %d needs %s, and no peer has that",
 			it.index, describe(&group.Bundles[it.index]))
-	case group.Strategy == raygo.GroupStrictPack:
+	case group.Strategy == model.GroupStrictPack:
 		v.tooLarge, v.infeasible = true, "no single peer has enough for its "+bundles
-	case group.Strategy == raygo.GroupStrictSpread:
+	case group.Strategy == model.GroupStrictSpread:
 		v.infeasible = fmt.Sprintf("each bundle needs a peer of its own, and there is none for %d of %d",
 			len(Unmatched(group, at, machines)), len(at))
 	default:
@@ -72,14 +72,14 @@ func keptTo(choice msg.DeviceChoice, machines []Machine) (kept []Machine) {
 		for _, resource := range slices.Sorted(maps.Keys(m.Room.Amounts)) {
 			m.Room.Amounts[resource] = min(m.Room.Amounts[resource], choice.Most(resource))
 		}
-		gpus := min(raygo.Quantity(len(m.Room.GPUs)), choice.Most(raygo.GPU)/raygo.Unit)
+		gpus := min(model.Quantity(len(m.Room.GPUs)), choice.Most(model.GPU)/model.Unit)
 		m.Room.GPUs = m.Room.GPUs[:gpus]
 		kept = append(kept, m)
 	}
 	return kept
 }
 
-func describe(b *raygo.Bundle) string {
+func describe(b *model.Bundle) string {
 	amounts := b.Amounts()
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
@@ -93,8 +93,8 @@ func describe(b *raygo.Bundle) string {
 
 // Need is equal bundles for which room is lacking.
 type Need struct {
-	Group    raygo.TaskID
-	Amounts  map[string]raygo.Quantity
+	Group    model.TaskID
+	Amounts  map[string]model.Quantity
 	Selector string
 	Count    int
 
@@ -116,7 +116,7 @@ func (p *Placer) Needs() (all []Need) {
 				lacking = append(lacking, i)
 			}
 		}
-		apart := group.Strategy == raygo.GroupStrictSpread
+		apart := group.Strategy == model.GroupStrictSpread
 		switch {
 		case apart && w.infeasible != "":
 			lacking = Unmatched(group, w.at, p.machines)
@@ -127,7 +127,7 @@ func (p *Placer) Needs() (all []Need) {
 		for _, i := range lacking {
 			amounts, selector := group.Bundles[i].Amounts(), group.Bundles[i].Selector
 			switch last := len(all) - 1; {
-			case last >= first && group.Strategy == raygo.GroupStrictPack:
+			case last >= first && group.Strategy == model.GroupStrictPack:
 				for name, q := range amounts {
 					all[last].Amounts[name] += q
 				}
@@ -144,10 +144,10 @@ func (p *Placer) Needs() (all []Need) {
 
 // fitsNowhere says why no peer could hold a bundle and those that must be with it, or "".
 func (p *Placer) fitsNowhere(w *want, bundle int) string {
-	if w.infeasible == "" || w.options.Strategy == raygo.GroupStrictPack {
+	if w.infeasible == "" || w.options.Strategy == model.GroupStrictPack {
 		return w.infeasible
 	}
-	alone := &raygo.GroupOptions{Bundles: w.options.Bundles[bundle : bundle+1]}
+	alone := &model.GroupOptions{Bundles: w.options.Bundles[bundle : bundle+1]}
 	if Plan(alone, []string{""}, p.machines) != nil {
 		return ""
 	}

@@ -13,7 +13,7 @@ import (
 	"cmp"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 // These bound the window: the calls that may wait in the worker behind those that run. The window
@@ -31,7 +31,7 @@ type Call struct {
 	// Task is the owner's record of the call. The box never looks inside.
 	Task any
 
-	Caller raygo.ProcID
+	Caller model.ProcID
 
 	// Seq orders the calls of one caller.
 	Seq uint64
@@ -77,7 +77,7 @@ type pipeline struct {
 }
 
 // Pipeline returns the caller if the call was sent in a pipeline, and whether it follows others there.
-func (c *Call) Pipeline() (caller raygo.ProcID, follows bool) {
+func (c *Call) Pipeline() (caller model.ProcID, follows bool) {
 	if c.pipeline == nil {
 		return 0, false
 	}
@@ -89,7 +89,7 @@ func (c *Call) WouldOvertake() bool { return c.pipeline != nil && c.pipeline.bro
 
 // lane has the calls of a caller that are held back. They are older than its calls in the queue.
 type lane struct {
-	caller raygo.ProcID
+	caller model.ProcID
 
 	// held are the calls, sorted by Seq.
 	held []*Call
@@ -104,7 +104,7 @@ type lane struct {
 
 // Box has the unfinished calls of one concurrency group. It is not safe for concurrent use.
 type Box struct {
-	pipelines map[raygo.ProcID]*pipeline
+	pipelines map[model.ProcID]*pipeline
 
 	// limit is how many calls the actor runs at once. ordered says that each caller's calls must
 	// leave in their order.
@@ -118,7 +118,7 @@ type Box struct {
 	// lanes has a lane for each caller whose calls are held back. woken are those whose first call
 	// may be able to leave now. They go before the queue, and the oldest call first, so that calls which have come
 	// back keep their order among callers. isSorted says that woken is in that order.
-	lanes    map[raygo.ProcID]*lane
+	lanes    map[model.ProcID]*lane
 	woken    []*lane
 	isSorted bool
 
@@ -133,7 +133,7 @@ type Box struct {
 // New makes a box for a group that runs limit calls at once.
 func New(limit int, ordered bool) *Box {
 	return &Box{
-		limit: limit, ordered: ordered, lanes: map[raygo.ProcID]*lane{}, pipelines: map[raygo.ProcID]*pipeline{},
+		limit: limit, ordered: ordered, lanes: map[model.ProcID]*lane{}, pipelines: map[model.ProcID]*pipeline{},
 	}
 }
 
@@ -195,10 +195,10 @@ func (b *Box) Return(c *Call) {
 }
 
 // anyCaller names the lane of an unordered box for calls that have come back and are ready. No process has that ID.
-const anyCaller raygo.ProcID = 0
+const anyCaller model.ProcID = 0
 
 // hold puts a call into a lane, at its place by age.
-func (b *Box) hold(c *Call, caller raygo.ProcID) {
+func (b *Box) hold(c *Call, caller model.ProcID) {
 	l := b.lane(caller)
 	i, _ := slices.BinarySearchFunc(l.held, c.Seq, func(h *Call, seq uint64) int { return cmp.Compare(h.Seq, seq) })
 	l.held = slices.Insert(l.held, i, c)
@@ -252,7 +252,7 @@ func (b *Box) Next() *Call {
 func (b *Box) IsBacklogged() bool { return len(b.queue)+len(b.woken) > 0 }
 
 // HoldsBack reports, once Next has returned nil, whether some call of a caller may yet have to wait or to come back.
-func (b *Box) HoldsBack(caller raygo.ProcID) bool {
+func (b *Box) HoldsBack(caller model.ProcID) bool {
 	return b.lanes[caller] != nil || b.pipelines[caller] != nil
 }
 
@@ -389,7 +389,7 @@ func (b *Box) count(c *Call, n int) {
 }
 
 // lane returns a caller's lane, and makes it if need be.
-func (b *Box) lane(caller raygo.ProcID) *lane {
+func (b *Box) lane(caller model.ProcID) *lane {
 	l := b.lanes[caller]
 	if l == nil {
 		l = &lane{caller: caller}
@@ -399,7 +399,7 @@ func (b *Box) lane(caller raygo.ProcID) *lane {
 }
 
 // wake has Next check a caller's lane again, if it has one.
-func (b *Box) wake(caller raygo.ProcID) {
+func (b *Box) wake(caller model.ProcID) {
 	b.isSorted = false
 	if l := b.lanes[caller]; l != nil && !l.woken {
 		l.woken = true

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 type rig struct {
@@ -15,14 +15,14 @@ type rig struct {
 }
 
 // add submits a call that lacks an argument.
-func (r *rig) add(caller raygo.ProcID) *Call {
+func (r *rig) add(caller model.ProcID) *Call {
 	r.seq++
 	c := &Call{Caller: caller, Seq: r.seq}
 	r.Add(c)
 	return c
 }
 
-func (r *rig) ready(caller raygo.ProcID, reads bool, bytes int) *Call {
+func (r *rig) ready(caller model.ProcID, reads bool, bytes int) *Call {
 	c := r.add(caller)
 	r.Ready(c, reads, bytes)
 	return c
@@ -139,7 +139,7 @@ func TestOrderUnderRandomEvents(t *testing.T) {
 				t.Fatalf("seed %d: %d calls never leave", seed, len(open))
 			}
 			if step < 200 && (len(open) == 0 || rng.IntN(3) == 0) {
-				open = append(open, r.add(raygo.ProcID(rng.IntN(3))))
+				open = append(open, r.add(model.ProcID(rng.IntN(3))))
 			}
 			r.advance(open[rng.IntN(len(open))], rng, step < 200)
 			open = slices.DeleteFunc(open, func(c *Call) bool { return c.ended })

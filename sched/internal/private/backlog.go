@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -13,7 +13,7 @@ import (
 // countBacklog has the next tally bring the owner's counts of unfinished calls up to date.
 func (t *Table) countBacklog() {
 	var backlog msg.Unfinished
-	byActor := map[raygo.TaskID]uint32{}
+	byActor := map[model.TaskID]uint32{}
 	for _, c := range t.calls {
 		backlog.Calls++
 		if c.phase == isSent {
@@ -27,7 +27,7 @@ func (t *Table) countBacklog() {
 			byActor[c.route.name.Actor]++
 		}
 	}
-	actors := slices.SortedFunc(maps.Keys(byActor), func(a, b raygo.TaskID) int { return slices.Compare(a[:], b[:]) })
+	actors := slices.SortedFunc(maps.Keys(byActor), func(a, b model.TaskID) int { return slices.Compare(a[:], b[:]) })
 	if len(actors) > msg.MaxCalledActors {
 		t.step.Reached[msg.BoundRoutes]++
 		actors = actors[:msg.MaxCalledActors]
@@ -84,7 +84,7 @@ func (t *Table) AskActors() {
 
 // IsChildQueued reports whether the last private call of a task waits for a slot, or is at a busy actor. A call that
 // lacks an argument stands in the queue of the call that makes it.
-func (t *Table) IsChildQueued(parent raygo.TaskID) bool {
+func (t *Table) IsChildQueued(parent model.TaskID) bool {
 	children := t.childrenOf(parent)
 	if len(children) == 0 {
 		return false

@@ -3,7 +3,7 @@ package private
 import (
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -86,14 +86,14 @@ func (t *Table) add(p *process, cl *class, r *msg.Submit, way *route) {
 }
 
 // pins are the refs inside the call's arguments. Its route holds the handle of the actor that it calls.
-func (c *call) pins() []raygo.ObjectID {
+func (c *call) pins() []model.ObjectID {
 	if c.route != nil {
 		return c.submit.Nested[1:]
 	}
 	return c.submit.Nested
 }
 
-func (c *call) id() raygo.TaskID { return c.submit.Task }
+func (c *call) id() model.TaskID { return c.submit.Task }
 
 func (c *call) hasRetries() bool { return c.class.spec.Options.MaxRetries != 0 }
 
@@ -158,7 +158,7 @@ func (c *call) streamClosed() {
 // ended counts a call that the table's state has settled. An executor records those that it has had.
 func (c *call) ended(record *msg.Ended) {
 	t := c.class.t
-	t.count(record.State == raygo.Finished)
+	t.count(record.State == model.Finished)
 	t.sampler.add(c, record)
 	if c.phase != isSent {
 		own := *record

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -34,7 +34,7 @@ type inlet struct {
 	// peer is the caller's. to is the incarnation, and proc its process.
 	peer string
 	to   msg.Mark
-	proc raygo.ProcID
+	proc model.ProcID
 
 	// classes has the classes of the route, by the numbers of the caller's peer.
 	classes map[msg.ClassID]*class
@@ -275,7 +275,7 @@ func (t *Table) drop(route uint64) {
 		s.discard()
 		s.state = toNobody
 		if s.isUnheard {
-			t.count(s.result.Status == raygo.StatusOK)
+			t.count(s.result.Status == model.StatusOK)
 		}
 		if s.result != nil {
 			s.forget()

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -18,8 +18,8 @@ const maxLoans = 4096
 
 // loanKey names a handle that was passed to an actor.
 type loanKey struct {
-	to     raygo.TaskID
-	handle raygo.ObjectID
+	to     model.TaskID
+	handle model.ObjectID
 }
 
 type loan struct {
@@ -32,15 +32,15 @@ type loan struct {
 
 // mayLend reports whether the refs inside a call's arguments may go to an actor at another peer. Each must be the
 // handle of an actor that the owner surely knows, which one of this peer's making need not be yet.
-func (t *Table) mayLend(p *process, refs []raygo.ObjectID) bool {
-	isKnownActor := func(id raygo.ObjectID) bool {
+func (t *Table) mayLend(p *process, refs []model.ObjectID) bool {
+	isKnownActor := func(id model.ObjectID) bool {
 		actor := id.Task()
 		hasRoute := p.routes[actor] != nil && p.routes[actor].peer != ""
-		isOthers := raygo.PeerTag(actor.Proc()) != raygo.PeerTag(p.id)
-		return id.Index() == raygo.HandleIndex && id.Job() == t.id && (isOthers || hasRoute || t.run.IsActor(actor))
+		isOthers := model.PeerTag(actor.Proc()) != model.PeerTag(p.id)
+		return id.Index() == model.HandleIndex && id.Job() == t.id && (isOthers || hasRoute || t.run.IsActor(actor))
 	}
 	return len(p.loans)+len(refs) <= maxLoans &&
-		!slices.ContainsFunc(refs, func(id raygo.ObjectID) bool { return !isKnownActor(id) })
+		!slices.ContainsFunc(refs, func(id model.ObjectID) bool { return !isKnownActor(id) })
 }
 
 // pin holds the refs inside a new call's arguments at the owner.
@@ -93,7 +93,7 @@ func (t *Table) flushLoans() {
 	for _, id := range slices.Sorted(maps.Keys(t.lenders)) {
 		p := t.lenders[id]
 		p.flushes++
-		var last raygo.TaskID
+		var last model.TaskID
 		for _, key := range p.sortedLoans() {
 			l := p.loans[key]
 			isIdle := l.calls == 0 && (!l.wasUsed || p.isLeaving)
@@ -120,7 +120,7 @@ func (t *Table) endLoans(m *msg.RouteOrder) {
 	if p == nil {
 		return
 	}
-	var released []raygo.ObjectID
+	var released []model.ObjectID
 	for _, key := range p.sortedLoans() {
 		if l := p.loans[key]; key.to == m.Route.Actor && l.ticket != 0 && l.ticket <= m.Ticket {
 			delete(p.loans, key)

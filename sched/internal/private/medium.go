@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -35,10 +35,10 @@ func isCarried(v *msg.Value) bool { return v.Kind == msg.Inline && len(v.Bytes) 
 
 // holding has the medium results of one class that were carried to one process. Some may be freed by now.
 type holding struct {
-	results []raygo.ObjectID
+	results []model.ObjectID
 	bytes   int
 	// lastResult is that of the process's latest call of the class, or its last part.
-	lastResult raygo.ObjectID
+	lastResult model.ObjectID
 }
 
 // noteCarried counts the medium ones among a call's outcomes against its process.
@@ -62,7 +62,7 @@ func (t *Table) isAtBound(h *holding) bool {
 	if h == nil || h.bytes < maxCarried {
 		return false
 	}
-	h.results = slices.DeleteFunc(h.results, func(id raygo.ObjectID) bool { return t.state.Object(id) == nil })
+	h.results = slices.DeleteFunc(h.results, func(id model.ObjectID) bool { return t.state.Object(id) == nil })
 	h.bytes = 0
 	for _, id := range h.results {
 		h.bytes += len(t.state.Object(id).Value.Bytes)
@@ -71,14 +71,14 @@ func (t *Table) isAtBound(h *holding) bool {
 }
 
 // noteCall comes before each call of the process, private or not.
-func (p *process) noteCall(r *msg.Submit, opts *raygo.Options) {
+func (p *process) noteCall(r *msg.Submit, opts *model.Options) {
 	if h := p.holdings[r.Class]; h != nil {
 		h.lastResult = r.Task.Object(uint32(opts.Parts()))
 	}
 }
 
 // noteRelease empties a holding if its process drops its latest result. It has then stopped collecting them.
-func (p *process) noteRelease(id raygo.ObjectID) {
+func (p *process) noteRelease(id model.ObjectID) {
 	if len(p.holdings) == 0 {
 		return
 	}
@@ -102,7 +102,7 @@ func (c *call) carries() bool {
 }
 
 // Carries reports whether a task that runs here is private, and is to send its medium results in a message.
-func (t *Table) Carries(task raygo.TaskID) bool {
+func (t *Table) Carries(task model.TaskID) bool {
 	if s := t.served[task]; s != nil {
 		hasRoom := s.class.spec.Options.Generator || s.inlet.keptBytes < maxCarried
 		return hasRoom && s.carries && s.state == toCaller && !s.inlet.isClosed
@@ -127,7 +127,7 @@ func (t *Table) noteSharing(o *job.Object) {
 }
 
 // notePassedOn has the results of unfinished calls stored, if they are arguments for an actor at another peer.
-func (t *Table) notePassedOn(ids []raygo.ObjectID) {
+func (t *Table) notePassedOn(ids []model.ObjectID) {
 	for _, id := range ids {
 		if c := t.calls[id.Task()]; c != nil && !c.class.spec.Options.Generator {
 			c.isPassedOn = true
@@ -171,7 +171,7 @@ func (cl *class) notePublished(r *msg.Submit) {
 // straight to its actor. One that isRepeated stays only if it crosses no network and few calls wait, or if there is no
 // other way. It also stays in the call of a generator, such as a request of Serve, all of whose items would else pass
 // the owner.
-func (t *Table) InlinesArguments(proc raygo.ProcID, spec *msg.ClassOf, isRepeated bool) bool {
+func (t *Table) InlinesArguments(proc model.ProcID, spec *msg.ClassOf, isRepeated bool) bool {
 	kind := t.run.Caller(proc)
 	_, off := t.host.Off()
 	if spec.Options.Method == nil || off || (kind != executor.PoolWorker && kind != executor.ServingActor) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
 )
@@ -16,13 +16,13 @@ import (
 const tickEvery = time.Second
 
 // Expose makes sure that the owner knows these objects, if they are private.
-func (t *Table) Expose(ids ...raygo.ObjectID) {
+func (t *Table) Expose(ids ...model.ObjectID) {
 	t.busy++
 	defer t.done()
 	for _, id := range ids {
 		o, c := t.state.Object(id), t.calls[id.Task()]
 		switch {
-		case o != nil && o.Value.Kind != msg.None && id.Index() != raygo.StreamIndex:
+		case o != nil && o.Value.Kind != msg.None && id.Index() != model.StreamIndex:
 			t.noteSharing(o)
 			t.share(o)
 		case c != nil && t.state.CanRefer(id):
@@ -147,9 +147,9 @@ func (t *Table) submitPublished(c *call, why msg.Detour) {
 }
 
 // shareItems publishes the items of a stream that are still needed.
-func (t *Table) shareItems(task raygo.TaskID) {
+func (t *Table) shareItems(task model.TaskID) {
 	for _, o := range t.state.ObjectsOf(task) {
-		if o.Value.Kind != msg.None && o.ID.Index() != raygo.StreamIndex {
+		if o.Value.Kind != msg.None && o.ID.Index() != model.StreamIndex {
 			t.share(o)
 		}
 	}
@@ -160,13 +160,13 @@ func movesToOwner(o *job.Object) bool { return !o.Published() }
 
 // moveHolds repeats to the owner the holds and questions that a process has on the objects of a published call. The
 // owner has given it one hold already, on the call's result or stream.
-func (t *Table) moveHolds(proc raygo.ProcID, task raygo.TaskID, opts *raygo.Options) {
+func (t *Table) moveHolds(proc model.ProcID, task model.TaskID, opts *model.Options) {
 	given := task.Object(0)
 	if opts.Generator {
-		given = task.Object(raygo.StreamIndex)
+		given = task.Object(model.StreamIndex)
 	}
 	holder := t.state.Proc(proc)
-	var borrowed []raygo.ObjectID
+	var borrowed []model.ObjectID
 	var wants []*msg.Want
 	for _, o := range t.state.ObjectsOf(task) {
 		if !movesToOwner(o) {
@@ -176,9 +176,9 @@ func (t *Table) moveHolds(proc raygo.ProcID, task raygo.TaskID, opts *raygo.Opti
 		if o.ID == given {
 			holds = max(holds-1, 0)
 		}
-		borrowed = append(borrowed, slices.Repeat([]raygo.ObjectID{o.ID}, holds)...)
+		borrowed = append(borrowed, slices.Repeat([]model.ObjectID{o.ID}, holds)...)
 		for _, w := range o.Waiters {
-			wants = append(wants, &msg.Want{Proc: proc, Mode: w.Mode, Objects: []raygo.ObjectID{o.ID}})
+			wants = append(wants, &msg.Want{Proc: proc, Mode: w.Mode, Objects: []model.ObjectID{o.ID}})
 		}
 	}
 	if len(borrowed) > 0 {
@@ -192,22 +192,22 @@ func (t *Table) moveHolds(proc raygo.ProcID, task raygo.TaskID, opts *raygo.Opti
 	case opts.Generator:
 		t.request(&msg.StreamClose{Proc: proc, Task: task})
 	case opts.NumReturns != 0:
-		t.request(&msg.Release{Proc: proc, Objects: []raygo.ObjectID{given}})
+		t.request(&msg.Release{Proc: proc, Objects: []model.ObjectID{given}})
 	}
 }
 
 // forget takes a published call or stream out of the table's state, by failing it and releasing what has moved.
-func (t *Table) forget(proc raygo.ProcID, task raygo.TaskID) {
-	var moved []raygo.ObjectID
+func (t *Table) forget(proc model.ProcID, task model.TaskID) {
+	var moved []model.ObjectID
 	for _, o := range t.state.ObjectsOf(task) {
 		if movesToOwner(o) {
-			moved = append(moved, slices.Repeat([]raygo.ObjectID{o.ID}, int(t.state.Proc(proc).HoldsOf(o.ID)))...)
+			moved = append(moved, slices.Repeat([]model.ObjectID{o.ID}, int(t.state.Proc(proc).HoldsOf(o.ID)))...)
 		}
 	}
-	why := raygo.Fail(raygo.CodeCancelled, "it was published")
+	why := model.Fail(model.CodeCancelled, "it was published")
 	if known := t.state.Task(task); known != nil && known.At != "" {
 		t.apply(&job.End{Peer: t.self, TaskResult: msg.TaskResult{
-			Task: task, Award: known.Award, Status: raygo.StatusFailed, Outcomes: []msg.Outcome{{Value: msg.Fail(why)}},
+			Task: task, Award: known.Award, Status: model.StatusFailed, Outcomes: []msg.Outcome{{Value: msg.Fail(why)}},
 		}})
 	} else {
 		t.apply(&job.Abort{Task: task, Why: *why})
@@ -216,16 +216,16 @@ func (t *Table) forget(proc raygo.ProcID, task raygo.TaskID) {
 }
 
 // publishEndedStream hands a stream over whose generator has ended.
-func (t *Table) publishEndedStream(task raygo.TaskID) {
+func (t *Table) publishEndedStream(task model.TaskID) {
 	t.busy++
 	defer t.done()
 	proc := t.state.Giver(task)
 	t.shareItems(task)
 	t.request(&msg.Put{
-		Object: task.Object(raygo.StreamIndex), Proc: proc, Value: msg.Value{Kind: msg.Inline}, WasPrivate: true,
+		Object: task.Object(model.StreamIndex), Proc: proc, Value: msg.Value{Kind: msg.Inline}, WasPrivate: true,
 		Stream: t.state.Position(task),
 	})
-	t.moveHolds(proc, task, &raygo.Options{Generator: true})
+	t.moveHolds(proc, task, &model.Options{Generator: true})
 	t.forgetting = true
 	t.forget(proc, task)
 	t.forgetting = false
@@ -234,7 +234,7 @@ func (t *Table) publishEndedStream(task raygo.TaskID) {
 // evict moves the holds on a published value to the owner, so that the table has room for others.
 func (t *Table) evict(o *job.Object) {
 	proc := t.state.Giver(o.ID.Task())
-	holds := slices.Repeat([]raygo.ObjectID{o.ID}, int(o.Refs))
+	holds := slices.Repeat([]model.ObjectID{o.ID}, int(o.Refs))
 	t.request(&msg.Borrow{Proc: proc, Objects: holds})
 	t.apply(&job.Release{Proc: proc, Objects: holds})
 }
@@ -255,7 +255,7 @@ func (t *Table) PublishAll() {
 }
 
 // sortedObjects returns the IDs of the table's objects that meet a condition.
-func (t *Table) sortedObjects(meets func(*job.Object) bool) (ids []raygo.ObjectID) {
+func (t *Table) sortedObjects(meets func(*job.Object) bool) (ids []model.ObjectID) {
 	for o := range t.state.Objects {
 		if meets(o) {
 			ids = append(ids, o.ID)
@@ -285,10 +285,10 @@ func (t *Table) tick() {
 	t.busy++
 	defer t.done()
 	isHeldValue := func(o *job.Object) bool {
-		return o.Refs > 0 && o.Value.Kind != msg.None && o.ID.Index() != raygo.StreamIndex
+		return o.Refs > 0 && o.Value.Kind != msg.None && o.ID.Index() != model.StreamIndex
 	}
 	seen := t.aging
-	t.aging = map[raygo.ObjectID]bool{}
+	t.aging = map[model.ObjectID]bool{}
 	excess := t.state.Load.Values - maxBytes/2
 	for _, id := range t.sortedObjects(func(o *job.Object) bool { return isHeldValue(o) && !o.Published() }) {
 		switch o := t.state.Object(id); {

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -21,18 +21,18 @@ func isPrivateValue(o *msg.Outcome) bool {
 
 // endsPrivately reports whether a first attempt has ended in a way that needs no owner. isClosed says that its stream
 // was closed.
-func endsPrivately(r *msg.TaskResult, opts *raygo.Options, isClosed bool) bool {
+func endsPrivately(r *msg.TaskResult, opts *model.Options, isClosed bool) bool {
 	for i := range r.Outcomes {
 		if !isPrivateValue(&r.Outcomes[i]) {
 			return false
 		}
 	}
 	switch r.Status {
-	case raygo.StatusOK, raygo.StatusFailed:
+	case model.StatusOK, model.StatusFailed:
 		return r.Failure == nil
-	case raygo.StatusRetry:
+	case model.StatusRetry:
 		return r.Failure == nil && opts.MaxRetries == 0
-	case raygo.StatusCancelled:
+	case model.StatusCancelled:
 		return isClosed
 	}
 	return false
@@ -46,13 +46,13 @@ func sizeOf(outcomes ...msg.Outcome) (size int) {
 	return size
 }
 
-func (t *Table) childrenOf(parent raygo.TaskID) []*call {
+func (t *Table) childrenOf(parent model.TaskID) []*call {
 	return slices.SortedFunc(maps.Keys(t.children[parent]), byOrder)
 }
 
 // BeforeOutcomes publishes the refs inside what an attempt has made. If it has stored a value, that publishes a private
 // task too, since the owner may be asked for a copy before it gets the report.
-func (t *Table) BeforeOutcomes(task raygo.TaskID, made ...msg.Outcome) {
+func (t *Table) BeforeOutcomes(task model.TaskID, made ...msg.Outcome) {
 	for i := range made {
 		t.Expose(made[i].Nested...)
 		if made[i].Value.Kind != msg.Stored {
@@ -70,7 +70,7 @@ func (t *Table) BeforeOutcomes(task raygo.TaskID, made ...msg.Outcome) {
 // BeforeReport publishes what must outlive an attempt that has ended in a process. It returns the calls that the
 // attempt has made and that have yet to reach their actors. Its report must wait until [Host.Settle] has named each, so
 // that whoever gets its result cannot overtake them, and the loss of this peer cannot lose them.
-func (t *Table) BeforeReport(r *msg.TaskResult, proc raygo.ProcID) (awaited []raygo.TaskID) {
+func (t *Table) BeforeReport(r *msg.TaskResult, proc model.ProcID) (awaited []model.TaskID) {
 	t.BeforeOutcomes(r.Task, r.Outcomes...)
 	t.exposePuts(proc)
 	if len(t.children[r.Task]) == 0 {
@@ -115,15 +115,15 @@ func (t *Table) Report(r *msg.TaskResult) (isPrivate bool) {
 	if c == nil || c.route != nil {
 		return false
 	}
-	wasGivenBack := r.Status == raygo.StatusNotStarted && r.Failure == nil
-	if r.Status == raygo.StatusOK {
+	wasGivenBack := r.Status == model.StatusNotStarted && r.Failure == nil
+	if r.Status == model.StatusOK {
 		c.class.measure(r.Run)
 	}
 	switch {
 	case wasGivenBack || endsPrivately(r, &c.class.spec.Options, false):
 		c.takeResult(r)
 		return true
-	case r.Status == raygo.StatusOK:
+	case r.Status == model.StatusOK:
 		t.publish(msg.DetourResult, c)
 	default: // The owner may know that this peer is sick.
 		c.class.miss(msg.DetourFailure)
@@ -154,10 +154,10 @@ func (t *Table) Item(item *msg.Yielded) (isPrivate bool) {
 }
 
 // Stopping publishes the calls of an attempt that is being cancelled, so that a recursive cancel reaches them.
-func (t *Table) Stopping(task raygo.TaskID) { t.publish(msg.DetourCancel, t.childrenOf(task)...) }
+func (t *Table) Stopping(task model.TaskID) { t.publish(msg.DetourCancel, t.childrenOf(task)...) }
 
 // noteHost prepares a call for the owner whose parent is a direct call, of which the owner does not know.
-func (t *Table) noteHost(r *msg.Submit, opts *raygo.Options) {
+func (t *Table) noteHost(r *msg.Submit, opts *model.Options) {
 	s := t.served[r.Parent]
 	if s == nil || s.state == toOwner || s.inlet.proc != r.Proc {
 		return
@@ -176,7 +176,7 @@ func (t *Table) noteHost(r *msg.Submit, opts *raygo.Options) {
 
 // Answered notes an answer of the owner to a process here.
 func (t *Table) Answered(answer msg.Answer) {
-	var task raygo.TaskID
+	var task model.TaskID
 	switch a := answer.(type) {
 	case *msg.Notify:
 		task = a.Object.Task()
@@ -190,7 +190,7 @@ func (t *Table) Answered(answer msg.Answer) {
 	}
 	if s := t.detoured[task]; s != nil {
 		delete(t.detoured, task)
-		s.detoured = slices.DeleteFunc(s.detoured, func(id raygo.TaskID) bool { return id == task })
+		s.detoured = slices.DeleteFunc(s.detoured, func(id model.TaskID) bool { return id == task })
 	}
 }
 
@@ -204,11 +204,11 @@ func (t *Table) MayEnd(end *msg.TaskResult) bool {
 	to := msg.Mark{Task: end.Task, Award: end.Award}
 	inlets := slices.DeleteFunc(t.sortedInlets(), func(in *inlet) bool { return in.to != to })
 	hasMade := func(s *served) bool {
-		return len(s.items) > 0 || (s.result != nil && s.result.Status != raygo.StatusNotStarted)
+		return len(s.items) > 0 || (s.result != nil && s.result.Status != model.StatusNotStarted)
 	}
 	keeps := func(in *inlet) bool { return slices.ContainsFunc(in.sortedCalls(), hasMade) }
 	until, waits := t.endings[end.Task]
-	isKilled := end.Status == raygo.StatusCancelled // The owner has failed all calls already.
+	isKilled := end.Status == model.StatusCancelled // The owner has failed all calls already.
 	if !isKilled && slices.ContainsFunc(inlets, keeps) && (!waits || t.step.Now.Before(until)) {
 		if !waits {
 			t.beginEnd(end.Task, inlets)
@@ -228,7 +228,7 @@ func (t *Table) MayEnd(end *msg.TaskResult) bool {
 }
 
 // beginEnd asks the callers of an actor that has ended for their acks.
-func (t *Table) beginEnd(actor raygo.TaskID, inlets []*inlet) {
+func (t *Table) beginEnd(actor model.TaskID, inlets []*inlet) {
 	t.endings[actor] = t.step.Now.Add(endWait)
 	for _, in := range inlets {
 		in.isEnding, in.out.WantsAcks = true, true
@@ -238,7 +238,7 @@ func (t *Table) beginEnd(actor raygo.TaskID, inlets []*inlet) {
 }
 
 // limitEnd has MayEnd asked again after endWait. Time without an owner does not count, since no claim can come.
-func (t *Table) limitEnd(actor raygo.TaskID, proc raygo.ProcID) {
+func (t *Table) limitEnd(actor model.TaskID, proc model.ProcID) {
 	until := t.endings[actor]
 	t.after(endWait, func() bool { return t.endings[actor].Equal(until) }, func() {
 		if t.host.ReachesOwner() {

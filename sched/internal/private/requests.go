@@ -3,7 +3,7 @@ package private
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -56,7 +56,7 @@ func (t *Table) Request(request msg.Request) {
 
 // put keeps a small or medium value without refs private. A large one is soon read elsewhere, as a rule.
 func (t *Table) put(r *msg.Put) {
-	isLarge := r.Value.Size > raygo.InlineLimit
+	isLarge := r.Value.Size > model.InlineLimit
 	_, refused := t.refuses(r.Proc)
 	if refused || isLarge || len(r.Nested) > 0 || r.Object.Index() != 0 || !r.Proc.Gave(r.Object.Task()) {
 		t.Expose(r.Nested...)
@@ -68,30 +68,30 @@ func (t *Table) put(r *msg.Put) {
 	t.apply((*job.Put)(r))
 	p := t.processes[r.Proc]
 	if len(p.puts) == cap(p.puts) { // So the list stays within a few times the size of the table.
-		p.puts = slices.DeleteFunc(p.puts, func(id raygo.ObjectID) bool { return !t.isHeldPrivately(id) })
+		p.puts = slices.DeleteFunc(p.puts, func(id model.ObjectID) bool { return !t.isHeldPrivately(id) })
 		p.puts = slices.Grow(p.puts, len(p.puts))
 	}
 	p.puts = append(p.puts, r.Object)
 }
 
-func (t *Table) isHeldPrivately(id raygo.ObjectID) bool {
+func (t *Table) isHeldPrivately(id model.ObjectID) bool {
 	o := t.state.Object(id)
 	return o != nil && o.Refs > 0 && !o.Published()
 }
 
 // exposePuts publishes the puts that a process still holds when it reports. Its result may have their refs as text.
-func (t *Table) exposePuts(proc raygo.ProcID) {
+func (t *Table) exposePuts(proc model.ProcID) {
 	p := t.processes[proc]
 	if p == nil {
 		return
 	}
-	held := slices.DeleteFunc(p.puts, func(id raygo.ObjectID) bool { return !t.isHeldPrivately(id) })
+	held := slices.DeleteFunc(p.puts, func(id model.ObjectID) bool { return !t.isHeldPrivately(id) })
 	p.puts = nil
 	t.Expose(held...)
 }
 
 // refuses reports whether a process can have no new private records, and why.
-func (t *Table) refuses(proc raygo.ProcID) (why msg.Detour, refused bool) {
+func (t *Table) refuses(proc model.ProcID) (why msg.Detour, refused bool) {
 	switch t.run.Caller(proc) {
 	case executor.NoWorker:
 		return msg.DetourDriver, true
@@ -173,7 +173,7 @@ func (t *Table) tryPrivately(r *msg.Submit, spec *msg.ClassOf) (why msg.Detour, 
 
 // hasArguments reports whether the table has all refs that are arguments of a call, or will make them. A call of an
 // actor takes no stored value, because its fetch could be overtaken.
-func (t *Table) hasArguments(r *msg.Submit, opts *raygo.Options) bool {
+func (t *Table) hasArguments(r *msg.Submit, opts *model.Options) bool {
 	for _, id := range r.Deps {
 		o := t.state.Object(id)
 		if !t.state.CanRefer(id) || (o != nil && o.Value.Kind == msg.Stored && opts.Method != nil) {
@@ -184,7 +184,7 @@ func (t *Table) hasArguments(r *msg.Submit, opts *raygo.Options) bool {
 }
 
 // beforeCall publishes what a call through the owner needs, or must not overtake.
-func (t *Table) beforeCall(r *msg.Submit, opts *raygo.Options) {
+func (t *Table) beforeCall(r *msg.Submit, opts *model.Options) {
 	if parent := t.calls[r.Parent]; parent != nil && parent.route == nil {
 		t.publish(r.Detour, parent)
 	}
@@ -199,7 +199,7 @@ func (t *Table) beforeCall(r *msg.Submit, opts *raygo.Options) {
 	t.Expose(r.Deps...)
 	t.Expose(r.Nested...)
 	for _, id := range r.Streams {
-		t.Expose(id.Object(raygo.StreamIndex))
+		t.Expose(id.Object(model.StreamIndex))
 	}
 	t.noteHost(r, opts)
 }
@@ -227,7 +227,7 @@ func (t *Table) beforeCancel(r *msg.Cancel) {
 
 // split divides the objects of a request into those that the table answers for and the others, which it publishes
 // if they are private to another process.
-func (t *Table) split(proc raygo.ProcID, ids []raygo.ObjectID) (private, public []raygo.ObjectID) {
+func (t *Table) split(proc model.ProcID, ids []model.ObjectID) (private, public []model.ObjectID) {
 	for _, id := range ids {
 		if !proc.Gave(id.Task()) {
 			t.Expose(id) // That may publish calls of this process too.
@@ -285,7 +285,7 @@ func (t *Table) release(r *msg.Release) {
 		t.request(r)
 		return
 	}
-	var public []raygo.ObjectID
+	var public []model.ObjectID
 	for i, id := range r.Objects {
 		if t.state.Proc(p.id).HoldsOf(id) > 0 {
 			t.apply(&job.Release{Proc: p.id, Objects: r.Objects[i : i+1]})
@@ -296,7 +296,7 @@ func (t *Table) release(r *msg.Release) {
 		}
 		public = append(public, id)
 		p.noteRelease(id)
-		if way := p.routes[id.Task()]; way != nil && id.Index() == raygo.HandleIndex {
+		if way := p.routes[id.Task()]; way != nil && id.Index() == model.HandleIndex {
 			way.handleReleased()
 		}
 	}
@@ -306,8 +306,8 @@ func (t *Table) release(r *msg.Release) {
 }
 
 // aboutStream applies a request about a private stream of its own process, and passes any other on.
-func (t *Table) aboutStream(r msg.Request, task raygo.TaskID, e job.Entry) {
-	handle := task.Object(raygo.StreamIndex)
+func (t *Table) aboutStream(r msg.Request, task model.TaskID, e job.Entry) {
+	handle := task.Object(model.StreamIndex)
 	if r.Asker().Gave(task) && t.state.Object(handle) != nil {
 		t.apply(e)
 		return

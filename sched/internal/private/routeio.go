@@ -3,7 +3,7 @@ package private
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -178,7 +178,7 @@ func (r *route) receipt(received uint64) {
 }
 
 // sentCall finds a call of the route that the actor may have; nil if there is none.
-func (r *route) sentCall(id raygo.TaskID) *call {
+func (r *route) sentCall(id model.TaskID) *call {
 	if c := r.t.calls[id]; c != nil && c.route == r && c.phase == isSent && !c.isReturned {
 		return c
 	}
@@ -202,7 +202,7 @@ func (r *route) result(result *msg.TaskResult) {
 	c := r.sentCall(result.Task)
 	switch {
 	case c == nil:
-	case result.Status == raygo.StatusNotStarted: // The actor has ended, so the route is about to close.
+	case result.Status == model.StatusNotStarted: // The actor has ended, so the route is about to close.
 		c.isReturned = true
 	case !endsPrivately(result, &c.class.spec.Options, r.t.state.Task(c.id()).Cancel != nil):
 		r.t.publish(msg.DetourFailure, c)

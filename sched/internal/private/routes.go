@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -112,7 +112,7 @@ type lane struct {
 
 // tryRoute makes a call of an actor private, or reports why it cannot be.
 func (t *Table) tryRoute(call *msg.Submit, cl *class) (why msg.Detour, refused bool) {
-	if len(call.Nested) == 0 || call.Nested[0].Index() != raygo.HandleIndex || call.Nested[0].Job() != t.id {
+	if len(call.Nested) == 0 || call.Nested[0].Index() != model.HandleIndex || call.Nested[0].Job() != t.id {
 		return msg.DetourCheckpoints, true
 	}
 	if !t.run.IsActor(call.Nested[0].Task()) {
@@ -146,7 +146,7 @@ func (t *Table) tryRoute(call *msg.Submit, cl *class) (why msg.Detour, refused b
 }
 
 // routeOf returns a process's route to an actor, and makes it if need be. It is nil at the bound.
-func (t *Table) routeOf(p *process, actor raygo.TaskID) *route {
+func (t *Table) routeOf(p *process, actor model.TaskID) *route {
 	if r := p.routes[actor]; r != nil || len(p.routes) >= maxRoutes {
 		return r
 	}
@@ -318,11 +318,11 @@ func (r *route) unsync() {
 // beforeDetour prepares for a new call that goes through the owner. A call of an unordered actor that has to wait for
 // its arguments may be overtaken anyway.
 func (r *route) beforeDetour(call *msg.Submit) {
-	isAtHand := func(id raygo.ObjectID) bool {
+	isAtHand := func(id model.ObjectID) bool {
 		o := r.t.state.Object(id)
 		return o != nil && o.Value.Kind == msg.Inline
 	}
-	if !r.isUnordered || !slices.ContainsFunc(call.Deps, func(id raygo.ObjectID) bool { return !isAtHand(id) }) {
+	if !r.isUnordered || !slices.ContainsFunc(call.Deps, func(id model.ObjectID) bool { return !isAtHand(id) }) {
 		r.detour()
 	}
 }
@@ -377,8 +377,8 @@ func (r *route) end() {
 	}
 }
 
-func handleOf(r *msg.Route) []raygo.ObjectID {
-	return []raygo.ObjectID{r.Actor.Object(raygo.HandleIndex)}
+func handleOf(r *msg.Route) []model.ObjectID {
+	return []model.ObjectID{r.Actor.Object(model.HandleIndex)}
 }
 
 // add takes a new call.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -37,7 +37,7 @@ func (s *sampler) add(c *call, e *msg.Ended) {
 	if f := e.Failure.Failure; f != nil {
 		cost += len(f.Message) / bytesPerToken
 	}
-	if e.State == raygo.Finished {
+	if e.State == model.Finished {
 		limit -= failureTokens
 	}
 	if spec.Options.NoEvents {
@@ -51,7 +51,7 @@ func (s *sampler) add(c *call, e *msg.Ended) {
 	i := slices.Index(s.classes, c.class)
 	if i < 0 {
 		o := &spec.Options
-		needs := raygo.Options{CPU: o.CPU, GPU: o.GPU, Custom: o.Custom, Group: o.Group}
+		needs := model.Options{CPU: o.CPU, GPU: o.GPU, Custom: o.Custom, Group: o.Group}
 		i = len(s.samples)
 		s.samples = append(s.samples, msg.Sample{Function: spec.Function, Needs: needs})
 		s.classes = append(s.classes, c.class)

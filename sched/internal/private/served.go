@@ -3,7 +3,7 @@ package private
 import (
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -24,7 +24,7 @@ const (
 // served is a direct call at its actor's peer. The record goes when the call has ended and nothing of it is kept.
 type served struct {
 	inlet *inlet
-	task  raygo.TaskID
+	task  model.TaskID
 	class *class
 	state servedState
 	// carries says that its caller wants medium results in a message.
@@ -35,13 +35,13 @@ type served struct {
 	// items and result are what is kept. pins are the refs inside, on which the actor's process has a hold meanwhile.
 	items  []*msg.Yielded
 	result *msg.TaskResult
-	pins   []raygo.ObjectID
+	pins   []model.ObjectID
 	// bytes is the size of all that and of the call's arguments, and keptBytes of all that alone.
 	bytes, keptBytes int
 
 	// detoured has the unanswered calls through the owner that its result must not overtake, up to maxDetoured.
 	// hasPublicChildren says that it has made any call through the owner, and hasManyDetoured that some were not noted.
-	detoured                           []raygo.TaskID
+	detoured                           []model.TaskID
 	hasPublicChildren, hasManyDetoured bool
 }
 
@@ -115,7 +115,7 @@ func (s *served) takeItem(item *msg.Yielded) bool {
 func (s *served) takeResult(r *msg.TaskResult) bool {
 	if s.state == toOwner || s.state == toNobody {
 		if s.state == toNobody {
-			s.inlet.t.count(r.Status == raygo.StatusOK)
+			s.inlet.t.count(r.Status == model.StatusOK)
 			s.inlet.t.host.Discard(s.task, r.Outcomes)
 		}
 		s.forget()
@@ -127,7 +127,7 @@ func (s *served) takeResult(r *msg.TaskResult) bool {
 	s.stopRunning()
 	s.keep(kept.Outcomes...)
 	size := sizeOf(kept.Outcomes...)
-	isForCaller := r.Status == raygo.StatusNotStarted || endsPrivately(r, &s.class.spec.Options, true)
+	isForCaller := r.Status == model.StatusNotStarted || endsPrivately(r, &s.class.spec.Options, true)
 	if !isForCaller || size > maxCallBytes || len(s.detoured) > 0 || s.hasManyDetoured {
 		s.askToPublish()
 	}

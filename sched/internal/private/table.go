@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -29,24 +29,24 @@ type Host interface {
 	// IsLinked reports whether a message could be sent to another peer now.
 	IsLinked(peer string) bool
 	// HasPenalty reports whether an owner may rather place a task elsewhere. stores says that it will fill the store.
-	HasPenalty(opts *raygo.Options, stores bool) bool
+	HasPenalty(opts *model.Options, stores bool) bool
 
 	// Request gives the owner a request in the name of a process here, and Say any other message.
 	Request(r msg.Request)
 	Say(m msg.Message)
 	// Report and Yield give the owner what a process has made for a direct call. ReleaseLater ends holds after those.
-	Report(proc raygo.ProcID, r *msg.TaskResult)
-	Yield(proc raygo.ProcID, item *msg.Yielded)
-	ReleaseLater(proc raygo.ProcID, ids []raygo.ObjectID)
+	Report(proc model.ProcID, r *msg.TaskResult)
+	Yield(proc model.ProcID, item *msg.Yielded)
+	ReleaseLater(proc model.ProcID, ids []model.ObjectID)
 	// Discard deletes the stored values of an attempt that does not count.
-	Discard(task raygo.TaskID, made []msg.Outcome)
+	Discard(task model.TaskID, made []msg.Outcome)
 
 	// Settle says that a process's reports need not wait for a call any more: see [Table.BeforeReport].
-	Settle(proc raygo.ProcID, call raygo.TaskID)
+	Settle(proc model.ProcID, call model.TaskID)
 	// RetryEnd has [Table.MayEnd] asked again about the actor in a process.
-	RetryEnd(proc raygo.ProcID)
+	RetryEnd(proc model.ProcID)
 	// RetryLeave has [Table.Leave] called again.
-	RetryLeave(proc raygo.ProcID)
+	RetryLeave(proc model.ProcID)
 
 	// Class finds a class of the job, or is nil. Learn returns this peer's class for one of any peer.
 	Class(id msg.ClassID) *msg.ClassOf
@@ -59,7 +59,7 @@ type Host interface {
 // Table has one job's private calls and values at one peer, and the direct calls that its actors there have got. It is
 // not safe for concurrent use.
 type Table struct {
-	id   raygo.JobID
+	id   model.JobID
 	self string
 	step *msg.Step
 	host Host
@@ -76,7 +76,7 @@ type Table struct {
 	// forgetting is true while records that were published are taken out of the state, which nobody must notice.
 	forgetting bool
 	// collected is the last published object whose record has gone. Its bytes are the owner's to delete.
-	collected raygo.ObjectID
+	collected model.ObjectID
 
 	// outbox has the requests for the owner, while busy is above 0. An owner at this peer acts on each at once, and may
 	// call the table back, so none leaves while records are half changed.
@@ -84,25 +84,25 @@ type Table struct {
 	busy   int
 
 	classes   map[msg.ClassID]*class
-	processes map[raygo.ProcID]*process
+	processes map[model.ProcID]*process
 	// lenders has those of them that have loans.
-	lenders map[raygo.ProcID]*process
+	lenders map[model.ProcID]*process
 
 	// calls has exactly the state's unfinished tasks, except while forgetting. children has the same by their parent.
-	calls    map[raygo.TaskID]*call
-	children map[raygo.TaskID]map[*call]bool
+	calls    map[model.TaskID]*call
+	children map[model.TaskID]map[*call]bool
 	lastCall uint64
 
 	// routes has the caller's side of routes, and inlets the actor's side, by their ID.
 	routes map[uint64]*route
 	inlets map[uint64]*inlet
 	// served has the direct calls of all inlets, and servedBytes what they keep.
-	served      map[raygo.TaskID]*served
+	served      map[model.TaskID]*served
 	servedBytes int
 	// endings has, for the actors whose end waits in MayEnd, when that wait is over.
-	endings map[raygo.TaskID]time.Time
+	endings map[model.TaskID]time.Time
 	// detoured has the unanswered calls through the owner that direct calls have made.
-	detoured map[raygo.TaskID]*served
+	detoured map[model.TaskID]*served
 
 	// Run empties these. newTasks have become ready in this step, and closedStreams have lost their reader.
 	newTasks      []*call
@@ -118,10 +118,10 @@ type Table struct {
 	isBacklogUntold bool
 
 	// overdrawn has the processes of which the owner wants nothing kept private: see msg.Limits.
-	overdrawn map[raygo.ProcID]bool
+	overdrawn map[model.ProcID]bool
 
 	// aging has the private values that the last tick has seen.
-	aging map[raygo.ObjectID]bool
+	aging map[model.ObjectID]bool
 
 	// ticks and watches are true while the timers for tick and watchInlets are set.
 	ticks, watches bool
@@ -130,13 +130,13 @@ type Table struct {
 
 // process is a worker that has had something private.
 type process struct {
-	id raygo.ProcID
+	id model.ProcID
 	// routes has its routes by their actor. It has at most maxRoutes.
-	routes map[raygo.TaskID]*route
+	routes map[model.TaskID]*route
 	// next is a task that may wait for the CPU which the process lends when it blocks.
 	next *call
 	// puts has the puts since its last report. Some have been released or published since.
-	puts []raygo.ObjectID
+	puts []model.ObjectID
 	// holdings has the medium results that were carried to it.
 	holdings map[msg.ClassID]*holding
 
@@ -148,14 +148,14 @@ type process struct {
 }
 
 // New makes the table of a job that is open at the executor.
-func New(id raygo.JobID, cfg *msg.Config, step *msg.Step, run *executor.Job, host Host) *Table {
+func New(id model.JobID, cfg *msg.Config, step *msg.Step, run *executor.Job, host Host) *Table {
 	t := &Table{
 		id: id, self: cfg.Self, step: step, host: host, run: run, atRandom: cfg.Publishing == msg.PublishAtRandom,
-		state: job.New(id), classes: map[msg.ClassID]*class{}, processes: map[raygo.ProcID]*process{},
-		calls: map[raygo.TaskID]*call{}, children: map[raygo.TaskID]map[*call]bool{},
-		routes: map[uint64]*route{}, inlets: map[uint64]*inlet{}, served: map[raygo.TaskID]*served{},
-		endings: map[raygo.TaskID]time.Time{}, detoured: map[raygo.TaskID]*served{},
-		lenders: map[raygo.ProcID]*process{}, overdrawn: map[raygo.ProcID]bool{},
+		state: job.New(id), classes: map[msg.ClassID]*class{}, processes: map[model.ProcID]*process{},
+		calls: map[model.TaskID]*call{}, children: map[model.TaskID]map[*call]bool{},
+		routes: map[uint64]*route{}, inlets: map[uint64]*inlet{}, served: map[model.TaskID]*served{},
+		endings: map[model.TaskID]time.Time{}, detoured: map[model.TaskID]*served{},
+		lenders: map[model.ProcID]*process{}, overdrawn: map[model.ProcID]bool{},
 	}
 	t.apply(&job.Elect{Peer: t.self})
 	run.SetPrivate(t)
@@ -234,7 +234,7 @@ func (t *Table) act(result job.Result) {
 	case job.Collected:
 		t.collected = r.Object
 		if p := t.state.Proc(t.state.Giver(r.Object.Task())); p != nil { // Its end releases all.
-			t.request(&msg.Release{Proc: p.ID, Objects: []raygo.ObjectID{r.Object}})
+			t.request(&msg.Release{Proc: p.ID, Objects: []model.ObjectID{r.Object}})
 		}
 	case job.Free:
 		if r.Object != t.collected {
@@ -257,17 +257,17 @@ func (t *Table) act(result job.Result) {
 	}
 }
 
-func (t *Table) withCall(id raygo.TaskID, do func(*call)) {
+func (t *Table) withCall(id model.TaskID, do func(*call)) {
 	if c := t.calls[id]; c != nil {
 		do(c)
 	}
 }
 
 // join returns the record of a process, and makes it if need be.
-func (t *Table) join(id raygo.ProcID) *process {
+func (t *Table) join(id model.ProcID) *process {
 	if t.processes[id] == nil {
 		t.processes[id] = &process{
-			id: id, routes: map[raygo.TaskID]*route{}, loans: map[loanKey]*loan{}, holdings: map[msg.ClassID]*holding{},
+			id: id, routes: map[model.TaskID]*route{}, loans: map[loanKey]*loan{}, holdings: map[msg.ClassID]*holding{},
 		}
 		t.apply(&job.Join{Proc: id, Peer: t.self})
 	}
@@ -276,7 +276,7 @@ func (t *Table) join(id raygo.ProcID) *process {
 
 // Leave comes before the owner hears of the end of a process. Its unfinished calls go on at the owner. It reports
 // false if that news has to wait.
-func (t *Table) Leave(id raygo.ProcID) (mayGo bool) {
+func (t *Table) Leave(id model.ProcID) (mayGo bool) {
 	delete(t.overdrawn, id)
 	p := t.processes[id]
 	if p == nil {

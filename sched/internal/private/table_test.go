@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/internal/rank"
 	"github.com/raygo/raygo/sched/msg"
@@ -13,16 +13,16 @@ import (
 
 // The tests of package sched show what tables do together. These are about what one costs, and what its host may do.
 
-var theJob = raygo.JobID{1}
+var theJob = model.JobID{1}
 
-const caller raygo.ProcID = 7
+const caller model.ProcID = 7
 
 // rig is a table, and its host. It has one process, which calls one actor at another peer.
 type rig struct {
 	Host
 	table   *Table
 	step    msg.Step
-	actor   raygo.TaskID
+	actor   model.TaskID
 	count   uint32
 	onTouch func()
 }
@@ -35,7 +35,7 @@ func (*rig) IsLinked(string) bool { return true }
 func (r *rig) Touch()             { r.onTouch() }
 
 func newRig() *rig {
-	r := &rig{actor: raygo.NewTaskID(theJob, 1, 1), onTouch: func() {}}
+	r := &rig{actor: model.NewTaskID(theJob, 1, 1), onTouch: func() {}}
 	r.step = msg.Step{Now: time.Unix(1, 0), Rand: rand.New(rand.NewPCG(1, 1))}
 	cfg := msg.Config{Self: "here"}
 	run := executor.New(cfg, &r.step, rank.New(&r.step), nil).Open(theJob, "owner")
@@ -46,17 +46,17 @@ func newRig() *rig {
 func (r *rig) call() *call {
 	r.count++
 	submit := &msg.Submit{
-		Task: raygo.NewTaskID(theJob, caller, r.count), Proc: caller, Class: 1,
-		Nested: []raygo.ObjectID{r.actor.Object(raygo.HandleIndex)},
+		Task: model.NewTaskID(theJob, caller, r.count), Proc: caller, Class: 1,
+		Nested: []model.ObjectID{r.actor.Object(model.HandleIndex)},
 	}
-	method := raygo.Options{NumReturns: 1, Method: &raygo.MethodOptions{}}
+	method := model.Options{NumReturns: 1, Method: &model.MethodOptions{}}
 	r.table.tryPrivately(submit, &msg.ClassOf{Class: 1, Job: theJob, Options: method})
 	return r.table.calls[submit.Task]
 }
 
 func TestAJobWithoutPrivateCallsAllocatesNothingHere(t *testing.T) {
-	table, task := newRig().table, raygo.NewTaskID(theJob, caller, 1)
-	want := &msg.Want{Proc: caller, Objects: []raygo.ObjectID{task.Object(0)}}
+	table, task := newRig().table, model.NewTaskID(theJob, caller, 1)
+	want := &msg.Want{Proc: caller, Objects: []model.ObjectID{task.Object(0)}}
 	result := &msg.TaskResult{Task: task, Award: msg.FirstAward}
 	for name, do := range map[string]func(){
 		"a request": func() { table.Request(want) },

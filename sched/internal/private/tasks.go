@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/internal/ready"
 	"github.com/raygo/raygo/sched/job"
@@ -80,7 +80,7 @@ func (t *Table) classOf(spec *msg.ClassOf) *class {
 	cl := &class{t: t, spec: spec, number: t.state.NextClass()}
 	cl.run = t.run.DefinePrivate(spec, cl)
 	o := &spec.Options
-	t.apply(&job.Define{Function: spec.Function, Options: raygo.Options{
+	t.apply(&job.Define{Function: spec.Function, Options: model.Options{
 		NumReturns: o.NumReturns, OnePart: o.OnePart, Generator: o.Generator,
 	}})
 	t.state.Class(cl.number).Soft = cl
@@ -145,8 +145,8 @@ func (cl *class) miss(why msg.Detour) {
 func (cl *class) mayRunHere() bool {
 	o := &cl.spec.Options
 	s := &o.Strategy
-	isFree := s.Kind == raygo.StrategyDefault && s.Prefer == ""
-	isBoundHere := s.Kind == raygo.StrategyAffinity && s.Peer == cl.t.self
+	isFree := s.Kind == model.StrategyDefault && s.Prefer == ""
+	isBoundHere := s.Kind == model.StrategyAffinity && s.Peer == cl.t.self
 	switch {
 	case o.Group != nil || o.Memoize || msg.IsScript(o) || cl.run.Slots() == 0:
 		return false
@@ -159,7 +159,7 @@ func (cl *class) mayRunHere() bool {
 // isBetterElsewhere reports whether the owner should weigh this machine against others, although it has room.
 func (cl *class) isBetterElsewhere() bool {
 	o, host := &cl.spec.Options, cl.t.host
-	return o.Strategy.Kind == raygo.StrategyDefault && host.HasPenalty(o, cl.stores) && host.ReachesOwner()
+	return o.Strategy.Kind == model.StrategyDefault && host.HasPenalty(o, cl.stores) && host.ReachesOwner()
 }
 
 func callOf(tk *ready.Ticket) *call {

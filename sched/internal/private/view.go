@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/executor"
 	"github.com/raygo/raygo/sched/job"
 	"github.com/raygo/raygo/sched/msg"
@@ -26,7 +26,7 @@ func (t *Table) ForOwner(attempts []msg.Mark) []msg.Mark {
 }
 
 // Has reports whether a task runs here without the owner's knowledge, or waits here.
-func (t *Table) Has(task raygo.TaskID) bool {
+func (t *Table) Has(task model.TaskID) bool {
 	if s := t.served[task]; s != nil {
 		return s.state != toOwner
 	}
@@ -47,7 +47,7 @@ func (t *Table) Waiting(yield func(executor.TaskView) bool) {
 }
 
 // View describes one of Waiting, with the reason why it waits.
-func (t *Table) View(task raygo.TaskID) (v executor.TaskView, ok bool) {
+func (t *Table) View(task model.TaskID) (v executor.TaskView, ok bool) {
 	c := t.calls[task]
 	if c == nil || c.phase == isSent {
 		return v, false
@@ -71,7 +71,7 @@ func (c *call) view() executor.TaskView {
 		Depth: int(c.ticket.Depth), Created: c.created, NoEvents: spec.Options.NoEvents, Foreign: true,
 	}
 	if c.phase == isReady {
-		v.State = raygo.PendingNodeAssignment
+		v.State = model.PendingNodeAssignment
 	}
 	if c.route != nil {
 		v.Actor = c.route.name.Actor
@@ -80,7 +80,7 @@ func (c *call) view() executor.TaskView {
 }
 
 // Object finds the record of an object that the table has; nil if there is none.
-func (t *Table) Object(id raygo.ObjectID) *job.Object { return t.state.Object(id) }
+func (t *Table) Object(id model.ObjectID) *job.Object { return t.state.Object(id) }
 
 // Objects yields the records of the objects that are not published, in no order.
 func (t *Table) Objects(yield func(*job.Object) bool) {
@@ -92,7 +92,7 @@ func (t *Table) Objects(yield func(*job.Object) bool) {
 }
 
 // HoldsRefs reports whether a process has refs in the table.
-func (t *Table) HoldsRefs(proc raygo.ProcID) bool {
+func (t *Table) HoldsRefs(proc model.ProcID) bool {
 	p := t.state.Proc(proc)
 	return p != nil && p.Holds() > 0
 }

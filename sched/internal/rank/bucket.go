@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -42,7 +42,7 @@ type bucket struct {
 }
 
 // Size is a hash of what a task asks for. It is the same for amounts between two powers of two.
-func Size(o *raygo.Options) uint64 {
+func Size(o *model.Options) uint64 {
 	h := uint64(0)
 	for _, amount := range [...]int64{int64(o.CPU), int64(o.GPU), o.Memory} {
 		h = Mix(h, uint64(bits.Len64(uint64(amount))))

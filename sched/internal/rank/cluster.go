@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -51,9 +51,9 @@ type cluster struct {
 
 // sizeOf makes a machine's size of its totals. Custom resources have no common unit, so every machine that
 // has some counts the same.
-func sizeOf(totals map[string]raygo.Quantity) (size amounts) {
+func sizeOf(totals map[string]model.Quantity) (size amounts) {
 	others := len(totals)
-	for kind, name := range [kinds]string{cpus: raygo.CPU, memory: raygo.Memory, gpus: raygo.GPU} {
+	for kind, name := range [kinds]string{cpus: model.CPU, memory: model.Memory, gpus: model.GPU} {
 		if q, isThere := totals[name]; isThere {
 			size[kind] = float64(max(q, 0))
 			others--
@@ -68,11 +68,11 @@ func (q *Queue) SetMachine(self string, r *msg.Resources) {
 	c := &q.cluster
 	c.self, c.own, c.isStale = self, sizeOf(r.Custom), true
 	c.own[cpus], c.own[memory] = float64(r.CPU), float64(r.Memory)
-	c.own[gpus] = float64(raygo.Unit) * float64(len(r.GPUIDs))
+	c.own[gpus] = float64(model.Unit) * float64(len(r.GPUIDs))
 }
 
 // SetPeer says what another peer offers. totals is nil once its link has ended.
-func (q *Queue) SetPeer(id string, totals map[string]raygo.Quantity) {
+func (q *Queue) SetPeer(id string, totals map[string]model.Quantity) {
 	c := &q.cluster
 	if size := sizeOf(totals); size[cpus] == 0 && size[gpus] == 0 && size[custom] == 0 {
 		delete(c.sizes, id)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -194,11 +194,11 @@ func TestRival(t *testing.T) {
 
 func TestSize(t *testing.T) {
 	sizes := map[uint64]bool{}
-	for _, o := range []raygo.Options{
-		{CPU: raygo.Unit, Memory: 1 << 20}, {CPU: raygo.Unit, Memory: 1<<21 - 1}, // one size
-		{CPU: raygo.Unit, Memory: 1 << 21}, {GPU: raygo.Unit, Memory: 1 << 20}, {CPU: 2 * raygo.Unit, Memory: 1 << 20},
-		{Custom: map[string]raygo.Quantity{"a": 1}}, {Custom: map[string]raygo.Quantity{"b": 1}},
-		{Custom: map[string]raygo.Quantity{"b": 2}},
+	for _, o := range []model.Options{
+		{CPU: model.Unit, Memory: 1 << 20}, {CPU: model.Unit, Memory: 1<<21 - 1}, // one size
+		{CPU: model.Unit, Memory: 1 << 21}, {GPU: model.Unit, Memory: 1 << 20}, {CPU: 2 * model.Unit, Memory: 1 << 20},
+		{Custom: map[string]model.Quantity{"a": 1}}, {Custom: map[string]model.Quantity{"b": 1}},
+		{Custom: map[string]model.Quantity{"b": 2}},
 	} {
 		sizes[Size(&o)] = true
 	}

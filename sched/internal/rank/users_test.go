@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 )
 
@@ -19,8 +19,8 @@ var slot = Portion{cpus: whole / 10}
 
 func newRivals(t *testing.T) *rivals {
 	r := &rivals{machine: newMachine(), t: t}
-	r.q.SetMachine("here", &msg.Resources{CPU: 10 * raygo.Unit})
-	r.q.SetPeer("there", map[string]raygo.Quantity{raygo.CPU: 10 * raygo.Unit})
+	r.q.SetMachine("here", &msg.Resources{CPU: 10 * model.Unit})
+	r.q.SetPeer("there", map[string]model.Quantity{model.CPU: 10 * model.Unit})
 	r.annHolds(wholeOnWire)
 	r.q.SetUser(&r.ann, "ann")
 	r.q.SetUser(&r.bob, "bob")
@@ -89,7 +89,7 @@ func TestOnlyUsersWhoHoldSomethingAreGossiped(t *testing.T) {
 func TestBesideLongTasksAHandoverPausesOnce(t *testing.T) {
 	r := newRivals(t)
 	r.q.SetPeer("a client", nil)
-	r.q.SetPeer("zero CPUs", map[string]raygo.Quantity{raygo.CPU: 0})
+	r.q.SetPeer("zero CPUs", map[string]model.Quantity{model.CPU: 0})
 	r.q.SetPeer("z has left", nil)
 	r.pass(0)
 	r.wantSlots(3)

@@ -6,7 +6,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	shared "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/internal/govalue"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -24,14 +24,14 @@ type spec struct {
 }
 
 // thresholds are the sizes at which a value takes another path: alignment, pushes, the store, and a call's limit.
-var thresholds = []int{0, 4 << 10, ipc.PushLimit, shared.InlineLimit, 1 << 20}
+var thresholds = []int{0, 4 << 10, ipc.PushLimit, model.InlineLimit, 1 << 20}
 
 // batch draws the values of one step. Those of a wide one are small, but exceed a frame together.
 func (d draw) batch(isWide bool) []spec {
 	size := func() int { return max(0, oneOf(d, thresholds...)+oneOf(d, -200, -9, -1, 0, 1, 200)) }
 	count := oneOf(d, 1, 2, 3, 9)
 	if isWide {
-		each := oneOf(d, ipc.PushLimit, shared.InlineLimit) * 9 / 10
+		each := oneOf(d, ipc.PushLimit, model.InlineLimit) * 9 / 10
 		size, count = func() int { return each }, ipc.MaxFrame/each*9/8
 	}
 	specs := make([]spec, count)

@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -45,7 +45,7 @@ func (c *Client) Close() error {
 func (c *Client) After(end func() error) { c.after = end }
 
 // Each sends q and calls fn with the body of each answer, in order. If the peer refuses the query,
-// the error is a *raygo.Failure. If ctx ends meanwhile, the client cannot be used again.
+// the error is a *model.Failure. If ctx ends meanwhile, the client cannot be used again.
 func (c *Client) Each(ctx context.Context, q ipc.Query, fn func(body []byte) error) error {
 	stop := context.AfterFunc(ctx, func() { _ = c.conn.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
@@ -61,7 +61,7 @@ func (c *Client) Each(ctx context.Context, q ipc.Query, fn func(body []byte) err
 		}
 		switch t {
 		case ipc.TypeRefused:
-			var f raygo.Failure
+			var f model.Failure
 			if err := ipc.Unmarshal(p, &f); err != nil {
 				return err
 			}
@@ -117,7 +117,7 @@ func List[R any](ctx context.Context, c *Client, q ipc.Query) (all ipc.Rows[R], 
 // handshakeError describes a failed handshake. The result wraps ErrNoPeer, unless the peer is there
 // and has refused the connection.
 func handshakeError(path string, err error) error {
-	if _, ok := errors.AsType[*raygo.Failure](err); ok {
+	if _, ok := errors.AsType[*model.Failure](err); ok {
 		return fmt.Errorf("the peer at unix://%s refuses: %w", path, err)
 	}
 	return fmt.Errorf("%w at unix://%s: %w", ErrNoPeer, path, err)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -66,7 +66,7 @@ func (p *Pool) Ask(ctx context.Context, q *ipc.Query, fn func(body []byte) error
 // is room, and closes it otherwise.
 func (p *Pool) ask(ctx context.Context, c *Client, q *ipc.Query, fn func([]byte) error) error {
 	err := c.Each(ctx, *q, fn)
-	var refused *raygo.Failure
+	var refused *model.Failure
 	if ctx.Err() == nil && (err == nil || errors.As(err, &refused)) {
 		p.mu.Lock()
 		if len(p.idle) < maxIdle {

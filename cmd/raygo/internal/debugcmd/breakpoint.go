@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -88,8 +88,8 @@ var errLeft = errors.New("the user left")
 // peerEnded reports whether err says that the peer is gone. That is the usual end of a session, because a private peer
 // ends with its program.
 func peerEnded(err error) bool {
-	f, ok := errors.AsType[*raygo.Failure](err)
-	return ok && f.Code == raygo.CodePeerDied || errors.Is(err, ask.ErrNoPeer)
+	f, ok := errors.AsType[*model.Failure](err)
+	return ok && f.Code == model.CodePeerDied || errors.Is(err, ask.ErrNoPeer)
 }
 
 // run debugs one waiting task after another, until none waits or the user leaves.

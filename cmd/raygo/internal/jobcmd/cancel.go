@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -42,8 +42,8 @@ when the program exits, or after its --stop-timeout.`,
 				return err
 			}
 			r, err := ask.One[ipc.CancelReport](cmd.Context(), c, ipc.Query{Op: ipc.QueryCancel, ID: id, Force: force})
-			f, isFailure := errors.AsType[*raygo.Failure](err)
-			if c.Private && (errors.Is(err, ask.ErrNoPeer) || isFailure && f.Code == raygo.CodePeerDied) {
+			f, isFailure := errors.AsType[*model.Failure](err)
+			if c.Private && (errors.Is(err, ask.ErrNoPeer) || isFailure && f.Code == model.CodePeerDied) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "raygo: the program has ended, and its private peer with it")
 				return nil
 			}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -58,7 +58,7 @@ keep their names, but an actor whose name is also in the chosen registry is kill
 				return err
 			}
 			return s.Printer(cmd).Value(jobs, func(w io.Writer) {
-				_, notJob := raygo.ParseJobID(q.ID)
+				_, notJob := model.ParseJobID(q.ID)
 				if q.ID != "" && notJob != nil && len(jobs) == 1 {
 					fmt.Fprintln(w, "Declared permanently lost:", cmp.Or(strings.Join(jobs[0].Peers, ", "), "none"))
 					return

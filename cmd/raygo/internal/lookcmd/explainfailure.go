@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -31,7 +31,7 @@ type firstFailure struct {
 // isOwnFailure reports whether the tasks of a group have failed for good, and were neither stopped nor given a failed
 // argument.
 func isOwnFailure(g *ipc.FailureGroup) bool {
-	stopped := []string{raygo.CodeCancelled.String(), raygo.CodeJobEnded.String()}
+	stopped := []string{model.CodeCancelled.String(), model.CodeJobEnded.String()}
 	return !g.Retried && g.CauseTaskID == "" && !slices.Contains(stopped, g.Type)
 }
 

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -64,7 +64,7 @@ func printStatus(w io.Writer, st *ipc.ClusterStatus) {
 		{Head: "workers", Cell: func(r ipc.NodeRow) string { return show.Count(r.Workers) }},
 		{Head: "running", Cell: func(r ipc.NodeRow) string { return show.Count(r.Running) }},
 		{Head: "pending", Cell: func(r ipc.NodeRow) string { return show.Count(r.Pending) }},
-		{Head: "cpu", Cell: func(r ipc.NodeRow) string { return inUse(&r, raygo.CPU) }},
+		{Head: "cpu", Cell: func(r ipc.NodeRow) string { return inUse(&r, model.CPU) }},
 		{Head: "isolation", Cell: func(r ipc.NodeRow) string { return r.Tier }},
 		{Head: "reachability", Cell: func(r ipc.NodeRow) string { return r.Reach }},
 		{Head: "address", Cell: func(r ipc.NodeRow) string { return mainAddr(&r) }},

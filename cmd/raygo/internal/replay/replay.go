@@ -12,7 +12,7 @@ import (
 	"io"
 	"os"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -25,7 +25,7 @@ var ErrFailed = errors.New("the call failed again")
 // writes goes to out and errOut, too, and it reads from in.
 func Run(ctx context.Context, spec *ipc.ReplaySpec, in io.Reader, out, errOut io.Writer) error {
 	out, errOut = serial(out), serial(errOut)
-	task, err := raygo.ParseTaskID(spec.Task)
+	task, err := model.ParseTaskID(spec.Task)
 	if err != nil {
 		return err
 	}
@@ -56,8 +56,8 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, in io.Reader, out, errOut io
 	stop := context.AfterFunc(ctx, func() { _ = p.conn.Close() })
 	defer stop()
 	s := &session{
-		spec: spec, task: task, arena: a, p: p, out: out, values: map[raygo.ObjectID]ipc.Value{},
-		calls: map[uint32]raygo.Options{},
+		spec: spec, task: task, arena: a, p: p, out: out, values: map[model.ObjectID]ipc.Value{},
+		calls: map[uint32]model.Options{},
 	}
 	err = s.run(call)
 	_ = p.end()
@@ -69,14 +69,14 @@ func Run(ctx context.Context, spec *ipc.ReplaySpec, in io.Reader, out, errOut io
 
 // newCall builds the message that asks the worker to run the attempt. It writes large arguments
 // into a.
-func newCall(spec *ipc.ReplaySpec, task raygo.TaskID, a *arena) (*ipc.Execute, error) {
+func newCall(spec *ipc.ReplaySpec, task model.TaskID, a *arena) (*ipc.Execute, error) {
 	args, err := ipc.ParseArgs(spec.Args)
 	if err != nil {
 		return nil, err
 	}
 	e := &ipc.Execute{Task: task, Attempt: spec.Attempt, Award: award, Class: class, Args: args}
 	for hex, b := range spec.Values {
-		id, err := raygo.ParseObjectID(hex)
+		id, err := model.ParseObjectID(hex)
 		if err != nil {
 			return nil, err
 		}
@@ -99,16 +99,16 @@ const (
 // session plays the part of the peer towards the worker, for one call.
 type session struct {
 	spec *ipc.ReplaySpec
-	task raygo.TaskID
+	task model.TaskID
 	// arena is the memory that is shared with the worker.
 	arena *arena
 	p     *process
 	out   io.Writer
 	// values has the objects that the call has stored with Put. It can get no others.
-	values map[raygo.ObjectID]ipc.Value
+	values map[model.ObjectID]ipc.Value
 	// calls has the options of each class that the worker has declared, by the class's number. They
 	// say which results a submitted task would have, all of which must be failed.
-	calls map[uint32]raygo.Options
+	calls map[uint32]model.Options
 	// items counts the items that a generator has yielded.
 	items uint32
 }
@@ -162,7 +162,7 @@ func (s *session) welcome() error {
 	}
 	return s.p.conn.SendWelcome(&ipc.Welcome{
 		Version: version, Job: s.task.Job(), Proc: 1, Peer: "replay", ArenaSize: arenaSize,
-		InlineLimit: raygo.InlineLimit, PID: s.p.cmd.Process.Pid, ViewBudget: 1 << 30, FirstSeq: 1,
+		InlineLimit: model.InlineLimit, PID: s.p.cmd.Process.Pid, ViewBudget: 1 << 30, FirstSeq: 1,
 	}, s.arena.file)
 }
 
@@ -230,7 +230,7 @@ func (s *session) answer(payload []byte) error {
 	if err != nil {
 		return err
 	}
-	a := &ipc.Answer{Failure: raygo.Fail(raygo.CodeRefused, "a replay runs one call alone, without a cluster to ask")}
+	a := &ipc.Answer{Failure: model.Fail(model.CodeRefused, "a replay runs one call alone, without a cluster to ask")}
 	if q.Op == ipc.QueryArchive && q.ID != "" && q.Archive != nil {
 		part, err := ipc.ReadArchivePart(archiveOf(s.spec, q.ID), q.Archive.Offset)
 		if err != nil {
@@ -243,7 +243,7 @@ func (s *session) answer(payload []byte) error {
 
 // appendReady answers a request for objects. Only those that the call put are available; the others
 // fail.
-func (s *session) appendReady(b []byte, ids []raygo.ObjectID) []byte {
+func (s *session) appendReady(b []byte, ids []model.ObjectID) []byte {
 	for _, id := range ids {
 		v, ok := s.values[id]
 		if !ok {
@@ -255,12 +255,12 @@ func (s *session) appendReady(b []byte, ids []raygo.ObjectID) []byte {
 }
 
 // refuse fails all results of a task that the call submitted.
-func (s *session) refuse(b []byte, task raygo.TaskID, o raygo.Options) []byte {
+func (s *session) refuse(b []byte, task model.TaskID, o model.Options) []byte {
 	if o.Generator {
 		b = ipc.AppendStreamState(b, &ipc.StreamState{Task: task, Ended: true, Failure: refusal(task)})
-		return s.appendReady(b, []raygo.ObjectID{task.Object(raygo.CompletedIndex)})
+		return s.appendReady(b, []model.ObjectID{task.Object(model.CompletedIndex)})
 	}
-	ids := []raygo.ObjectID{task.Object(0)}
+	ids := []model.ObjectID{task.Object(0)}
 	for i := range o.Parts() {
 		ids = append(ids, task.Object(uint32(i+1)))
 	}
@@ -268,8 +268,8 @@ func (s *session) refuse(b []byte, task raygo.TaskID, o raygo.Options) []byte {
 }
 
 // refusal returns the failure that stands for any result of another task.
-func refusal(task raygo.TaskID) ipc.Value {
-	f := raygo.Fail(raygo.CodeRefused, "a replay runs one call alone; task %s is another, which is not run here", task)
+func refusal(task model.TaskID) ipc.Value {
+	f := model.Fail(model.CodeRefused, "a replay runs one call alone; task %s is another, which is not run here", task)
 	return ipc.Value{Kind: ipc.ValueFailed, Code: f.Code, Bytes: ipc.Marshal(f)}
 }
 
@@ -303,7 +303,7 @@ func (s *session) result(payload []byte) error {
 	for i := range r.Outcomes {
 		v := &r.Outcomes[i].Value
 		if v.Kind == ipc.ValueFailed {
-			var f raygo.Failure
+			var f model.Failure
 			if err := ipc.Unmarshal(v.Bytes, &f); err != nil {
 				return err
 			}
@@ -324,7 +324,7 @@ func (s *session) result(payload []byte) error {
 	return nil
 }
 
-func printFailure(w io.Writer, f *raygo.Failure) {
+func printFailure(w io.Writer, f *model.Failure) {
 	fmt.Fprintf(w, "failed with %s: %s\n", f.Code, f.Error())
 	if f.Stack != "" {
 		fmt.Fprintln(w, f.Stack)

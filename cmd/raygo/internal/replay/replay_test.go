@@ -14,7 +14,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	sdk "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/ipc"
@@ -85,14 +85,14 @@ func TestMain(m *testing.M) {
 }
 
 // spec is a call of the named function of this binary.
-func spec(t *testing.T, function string, arg ipc.Arg, values map[string][]byte, o raygo.Options) *ipc.ReplaySpec {
+func spec(t *testing.T, function string, arg ipc.Arg, values map[string][]byte, o model.Options) *ipc.ReplaySpec {
 	t.Helper()
 	program, err := platform.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return &ipc.ReplaySpec{
-		Program: program, Task: raygo.NewTaskID(raygo.JobID{1}, 2, 3).String(),
+		Program: program, Task: model.NewTaskID(model.JobID{1}, 2, 3).String(),
 		Class: ipc.Class{Function: "replay." + function, Options: o},
 		Args:  ipc.AppendArgs(nil, []ipc.Arg{arg}, nil), Values: values,
 	}
@@ -108,10 +108,10 @@ func inline(t *testing.T, v any) ipc.Arg {
 }
 
 func TestReplay(t *testing.T) {
-	plain := raygo.DefaultOptions()
+	plain := model.DefaultOptions()
 	gen := plain
 	gen.Generator, gen.BackpressureItems, gen.BackpressureBytes = true, 2, 1<<20
-	big := raygo.NewTaskID(raygo.JobID{1}, 2, 9).Object(0)
+	big := model.NewTaskID(model.JobID{1}, 2, 9).Object(0)
 	ones := make([]byte, 1+8*50_000) // format byte and 50,000 float64 of value 1
 	ones[0] = byte(ipc.FormatRaw)
 	for i := 1; i < len(ones); i += 8 {
@@ -124,7 +124,7 @@ func TestReplay(t *testing.T) {
 		fail string // in the error
 	}{
 		{
-			"a large argument", spec(t, "add", ipc.Arg{Kind: ipc.ArgRef, Refs: []raygo.ObjectID{big}},
+			"a large argument", spec(t, "add", ipc.Arg{Kind: ipc.ArgRef, Refs: []model.ObjectID{big}},
 				map[string][]byte{big.String(): ones}, plain), []string{"result 0: 50000.0"}, "",
 		},
 		{

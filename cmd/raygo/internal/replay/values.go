@@ -9,7 +9,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -38,7 +38,7 @@ func newArena() (*arena, error) {
 }
 
 // room allocates size bytes for the object id, and returns the value that refers to them.
-func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, error) {
+func (a *arena) room(id model.ObjectID, f ipc.Format, size uint64) (ipc.Value, error) {
 	if size > arenaSize-a.next {
 		return ipc.Value{}, fmt.Errorf("no space for %d bytes", size)
 	}
@@ -49,12 +49,12 @@ func (a *arena) room(id raygo.ObjectID, f ipc.Format, size uint64) (ipc.Value, e
 
 // value converts an argument as an ipc.ReplaySpec stores it, a format byte followed by the data,
 // into a value for the worker. Large data is copied into the arena.
-func (a *arena) value(id raygo.ObjectID, b []byte) (ipc.Value, error) {
+func (a *arena) value(id model.ObjectID, b []byte) (ipc.Value, error) {
 	if len(b) == 0 {
 		return ipc.Value{}, fmt.Errorf("the value of %s is no longer stored", id)
 	}
 	f, b := ipc.Format(b[0]), b[1:]
-	if len(b) <= raygo.InlineLimit {
+	if len(b) <= model.InlineLimit {
 		return ipc.Value{Kind: ipc.ValueInline, Format: f, Bytes: b}, nil
 	}
 	v, err := a.room(id, f, uint64(len(b)))

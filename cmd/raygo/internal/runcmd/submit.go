@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/builds"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
@@ -45,7 +45,7 @@ type submission struct {
 
 // Submit returns the command raygo submit.
 func Submit(s *cli.Flags) *cobra.Command {
-	sub := &submission{script: ipc.Script{Custom: map[string]shared.Quantity{}, Metadata: map[string]string{}}}
+	sub := &submission{script: ipc.Script{Custom: map[string]model.Quantity{}, Metadata: map[string]string{}}}
 	cmd := &cobra.Command{
 		Use:   "submit [flags] PACKAGE|SCRIPT.py|-- COMMAND [ARGUMENT]...",
 		Short: "Run a program on the cluster, without this machine, and print its job's ID",

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/flagtext"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -49,13 +49,13 @@ func (sub *submission) addFlags(flags *pflag.FlagSet) {
 }
 
 // quantityFlag returns the parser of a flag that stores a number of CPUs or GPUs in into.
-func quantityFlag(into *shared.Quantity) func(string) error {
+func quantityFlag(into *model.Quantity) func(string) error {
 	return func(text string) error {
 		n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 		if err != nil {
 			return cli.Usagef("want a number, such as 2 or 0.5")
 		}
-		*into, err = shared.QuantityOf(n)
+		*into, err = model.QuantityOf(n)
 		return err
 	}
 }
@@ -66,7 +66,7 @@ func (sub *submission) addResources(text string) error {
 		return err
 	}
 	for name, n := range amounts {
-		amount, err := shared.QuantityOf(n)
+		amount, err := model.QuantityOf(n)
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (sub *submission) check() (err error) {
 	case sub.kind == goPackage && sub.runtimeEnv+sub.workingDir != "":
 		return cli.Usagef("--runtime-env and --working-dir are for Python scripts and commands, and %s is taken for "+
 			"a Go package; put -- before a command", program)
-	case s.GPU > shared.Unit && s.GPU%shared.Unit != 0:
+	case s.GPU > model.Unit && s.GPU%model.Unit != 0:
 		return cli.Usagef("--num-gpus %s: above 1 only whole GPUs can be reserved", s.GPU)
 	case sub.tags != "":
 		sub.flags = []string{"-tags", sub.tags}

@@ -8,9 +8,9 @@ import (
 	"os/exec"
 	"slices"
 
-	shared "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sched/msg"
 	"github.com/raygo/raygo/sdk/ipc"
 )
@@ -30,7 +30,7 @@ func canGrow(peer string) bool {
 func lacksPython(ctx context.Context, c *ask.Client) bool {
 	nodes, _ := ask.List[ipc.NodeRow](ctx, c, ipc.Query{Op: ipc.QueryNodes, Limit: ask.AllRows})
 	others := slices.DeleteFunc(nodes.Rows, func(n ipc.NodeRow) bool {
-		return !n.Alive || n.Total[shared.CPU] == 0 || n.PeerID == c.Peer
+		return !n.Alive || n.Total[model.CPU] == 0 || n.PeerID == c.Peer
 	})
 	return len(others) > 0 && !slices.ContainsFunc(others, func(n ipc.NodeRow) bool { return hasPython(&n, "") })
 }
@@ -76,14 +76,14 @@ func (sub *submission) warn(ctx context.Context, c *ask.Client, id string) {
 func (sub *submission) fits(n *ipc.NodeRow) bool {
 	s := &sub.script
 	needs := maps.Clone(s.Custom)
-	needs[shared.CPU], needs[shared.GPU] = s.CPU, s.GPU
+	needs[model.CPU], needs[model.GPU] = s.CPU, s.GPU
 	for name, amount := range needs {
 		if amount.Float() > n.Total[name] {
 			return false
 		}
 	}
 	matches, _ := msg.Match(s.Selector, msg.LabelsOf(n.PeerID, n.Labels))
-	return n.Alive && float64(s.Memory) <= n.Total[shared.Memory] && (matches || s.Selector == "")
+	return n.Alive && float64(s.Memory) <= n.Total[model.Memory] && (matches || s.Selector == "")
 }
 
 // pythonVersion returns the version of an interpreter as peers list it, such as "3.12", or "3.13t"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	raygo "github.com/raygo/raygo"
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/ipc"
 )
 
@@ -32,7 +32,7 @@ type count struct {
 }
 
 // running reports whether state is one of the running states.
-func running(state string) bool { return strings.HasPrefix(state, raygo.Running.String()) }
+func running(state string) bool { return strings.HasPrefix(state, model.Running.String()) }
 
 // countOf sums a function's counts by task state into the four that are shown.
 func countOf(name string, states map[string]int) count {
@@ -41,9 +41,9 @@ func countOf(name string, states map[string]int) count {
 		switch {
 		case running(state):
 			c.running += n
-		case state == raygo.Finished.String():
+		case state == model.Finished.String():
 			c.ended += n
-		case state == raygo.Failed.String():
+		case state == model.Failed.String():
 			c.failed += n
 		default:
 			c.waiting += n
@@ -158,7 +158,7 @@ func head(s *ipc.ClusterStatus, all *count) []string {
 			continue
 		}
 		alive++
-		for i, name := range [...]string{raygo.CPU, raygo.GPU, raygo.Memory} {
+		for i, name := range [...]string{model.CPU, model.GPU, model.Memory} {
 			used[i] += n.Total[name] - n.Free[name]
 			total[i] += n.Total[name]
 		}
@@ -169,11 +169,11 @@ func head(s *ipc.ClusterStatus, all *count) []string {
 	of := func(i int, name string) string {
 		return show.Quantity(name, used[i]) + "/" + show.Quantity(name, total[i])
 	}
-	res := []string{"CPU " + of(0, raygo.CPU)}
+	res := []string{"CPU " + of(0, model.CPU)}
 	if total[1] > 0 {
-		res = append(res, "GPU "+of(1, raygo.GPU))
+		res = append(res, "GPU "+of(1, model.GPU))
 	}
-	res = append(res, "memory "+of(2, raygo.Memory),
+	res = append(res, "memory "+of(2, model.Memory),
 		fmt.Sprintf("object store %s/%s", show.Bytes(store.Used), show.Bytes(store.Limit)))
 	if store.Spilled > 0 {
 		res = append(res, show.Bytes(store.Spilled)+" on disk")
@@ -209,8 +209,8 @@ var peerColumns = []show.Column[ipc.NodeRow]{
 	{Head: "running", Cell: func(r ipc.NodeRow) string { return show.Count(r.Running) }},
 	{Head: "pending", Cell: func(r ipc.NodeRow) string { return show.Count(r.Pending) }},
 	{Head: "workers", Cell: func(r ipc.NodeRow) string { return show.Count(r.Workers) }},
-	{Head: "cpu", Cell: func(r ipc.NodeRow) string { return used(&r, raygo.CPU) }},
-	{Head: "memory", Cell: func(r ipc.NodeRow) string { return used(&r, raygo.Memory) }},
+	{Head: "cpu", Cell: func(r ipc.NodeRow) string { return used(&r, model.CPU) }},
+	{Head: "memory", Cell: func(r ipc.NodeRow) string { return used(&r, model.Memory) }},
 	{Head: "store", Cell: func(r ipc.NodeRow) string {
 		if !r.Alive {
 			return ""

@@ -1,9 +1,9 @@
-package raygo_test
+package model_test
 
 import (
 	"testing"
 
-	raygo "github.com/raygo/raygo"
+	"github.com/raygo/raygo/internal/model"
 )
 
 func TestSizesAsPeopleWriteThem(t *testing.T) {
@@ -11,7 +11,7 @@ func TestSizesAsPeopleWriteThem(t *testing.T) {
 		0: "0 bytes", 1000: "1000 bytes", 1024: "1 KiB", 1536: "1.5 KiB", 1<<20 - 1: "1024 KiB", 200 << 30: "200 GiB",
 		17693155732: "16.5 GiB", 1 << 62: "4 EiB",
 	} {
-		if got := raygo.SizeText(n); got != want {
+		if got := model.SizeText(n); got != want {
 			t.Errorf("%d is %q, want %q", n, got, want)
 		}
 	}

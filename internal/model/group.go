@@ -1,4 +1,4 @@
-package raygo
+package model
 
 import "maps"
 
