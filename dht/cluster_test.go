@@ -55,7 +55,7 @@ func newCluster(t testing.TB, n int, edit ...func(*Config)) *cluster {
 func (c *cluster) add(edit ...func(*Config)) *DHT {
 	c.t.Helper()
 	h := newHost(c.t)
-	// A busy machine can need more than the default second. simnet/hosts tests that, in virtual time.
+	// A busy machine can need more than the default second. internal/hosts tests that, in virtual time.
 	cfg := Config{Host: h, Cluster: "test", Alive: c.alive, LookupTimeout: 15 * time.Second}
 	if len(c.peers) > 0 {
 		first := peer.AddrInfo{ID: c.peers[0].self, Addrs: c.peers[0].cfg.Host.Addrs()}

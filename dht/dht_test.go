@@ -120,7 +120,7 @@ func TestDeadPeersCostNoTime(t *testing.T) {
 			}
 		}
 	}
-	look := func(i int) { // simnet/hosts checks how long it takes, in virtual time
+	look := func(i int) { // internal/hosts checks how long it takes, in virtual time
 		found, err := asker.Providers(t.Context(), key(i), 20)
 		if err != nil || !slices.Contains(found, holder.self) {
 			t.Errorf("key %d is found at %v, %v", i, found, err)

@@ -25,6 +25,4 @@
 //
 // A large object is announced in the DHT 30 seconds after it got its CID, because that dials about a
 // dozen peers. Of those that fetch a program or a copy, about 32 announce it.
-//
-// This package is a part of the peer, and not for programs to import.
 package dht

@@ -28,6 +28,4 @@
 //
 // An advert is trusted because the peer that it describes has signed it. A load is only an unsigned
 // hint.
-//
-// This package is a part of the peer, and not for programs to import.
 package gossip

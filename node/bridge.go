@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/node/internal/archive"
 	"github.com/raygo/raygo/node/internal/datadir"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
 )
 
 // A bridge is a client peer through which a program or a command reaches a cluster. A client machine has one

@@ -13,17 +13,17 @@ import (
 
 	"github.com/libp2p/go-libp2p"
 
+	"github.com/raygo/raygo/internal/disk"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/cgroup"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/process/cgroup"
+	"github.com/raygo/raygo/internal/process/launch"
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/node/internal/datadir"
-	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/workers"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config says what a peer is and may use. The zero value, completed by New, is a peer that only

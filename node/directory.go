@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/names"
-	"github.com/raygo/raygo/node/member"
 )
 
 // openNames makes the client of the directory. Each cluster has a folder, since a peer may move to another.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/node/internal/memoizer"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Dirs lists the directories that a peer with this configuration writes to.

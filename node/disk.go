@@ -3,8 +3,8 @@ package node
 import (
 	"errors"
 
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
 )
 
 // openMonitor makes the part that knows which writes fail.

@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // carry gives an effect of the core to the part that carries it out. Nothing here blocks; the loop is held.

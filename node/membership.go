@@ -16,10 +16,10 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/raygo/raygo/internal/hostport"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/node/internal/datadir"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // alone reports whether the configuration wants no other peers at all: a peer

@@ -8,13 +8,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/tracing"
-	"github.com/raygo/raygo/node/usage"
+	"github.com/raygo/raygo/node/internal/tracing"
+	"github.com/raygo/raygo/node/internal/usage"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Names follow Prometheus: they end in the base unit, and counters in _total. Each metric measures
@@ -119,7 +118,7 @@ func (n *Node) coreMetrics(s scrape.Sink) {
 }
 
 // unmetDemand sums what waiting tasks ask for. Its series are there at zero too, for autoscalers.
-func unmetDemand(s scrape.Sink, demands []executor.Demand) {
+func unmetDemand(s scrape.Sink, demands []sched.Demand) {
 	for _, resource := range []string{model.CPU, model.GPU, model.Memory} {
 		sum := 0.0
 		for _, d := range demands {

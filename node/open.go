@@ -9,17 +9,17 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/process/launch"
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/node/internal/httpport"
+	"github.com/raygo/raygo/node/internal/output"
 	"github.com/raygo/raygo/node/internal/socket"
 	"github.com/raygo/raygo/node/internal/workers"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/output"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // open prepares everything that Run serves. What it opened is closed again if a

@@ -7,16 +7,16 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/raygo/raygo/node/archive"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/link"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/internal/transcript"
+	"github.com/raygo/raygo/node/internal/archive"
 	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/joblog"
 	"github.com/raygo/raygo/node/internal/saved"
-	"github.com/raygo/raygo/node/joblog"
-	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
-	jobstate "github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/transcript"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/sched"
 )
 
 // commit is for builds in which Go records none. git archive fills it in, and so may the linker's -X.
@@ -52,6 +52,6 @@ func VersionText(program string) string {
 	fmt.Fprintf(&b, "streams:   %s %s %s %s %s\n",
 		link.ControlProtocol, link.TaskProtocol, link.BulkProtocol, member.Protocol, member.JoinProtocol)
 	fmt.Fprintf(&b, "formats:   job log %d (rules %d), object %d, history %d, hidden %d, recording %d\n",
-		joblog.Version, jobstate.Rules, saved.Version, archive.Version, datadir.NotesVersion, transcript.Version)
+		joblog.Version, sched.Rules, saved.Version, archive.Version, datadir.NotesVersion, transcript.Version)
 	return b.String()
 }

@@ -36,7 +36,7 @@ func ManifestOf(r io.ReaderAt, size int64) (Manifest, error) {
 }
 
 // hashers is how many goroutines hash at a time. GOMAXPROCS is read only once, because package
-// node/procs lowers it while the process is idle.
+// internal/process/procs lowers it while the process is idle.
 var hashers = runtime.GOMAXPROCS(0)
 
 // manifestOf is ManifestOf with at most so many goroutines.

@@ -67,6 +67,4 @@
 //
 // A copy of another peer's object is dropped instead of spilled, and the core is told afterwards.
 // The peer that made an object keeps it, and so does any peer that the owner asks to.
-//
-// This package is a part of the peer, and not for programs to import.
 package objects

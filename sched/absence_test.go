@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // forBothKinds runs a test with a counter at site 1, in a job of site 0 that is detached or not.

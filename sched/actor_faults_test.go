@@ -9,8 +9,8 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // count is the answer of a counter: which incarnation it is, and how many calls that has run.

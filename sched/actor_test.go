@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
+	"github.com/raygo/raygo/sched/internal/owner"
 )
 
 func actorOpts(restarts int, a model.ActorOptions) model.Options {

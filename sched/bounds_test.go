@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/owner"
 )
 
 func TestAStalledMailboxGrowsAndThenSaysWhoWaits(t *testing.T) {

@@ -3,7 +3,7 @@ package sched
 import (
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A name or a placement group is part of a class, so a job that runs for months makes classes without end.

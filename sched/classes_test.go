@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/sched/internal/rank"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // variants are the ways in which each task of a program may come to have a class of its own.

@@ -8,16 +8,16 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/timers"
 	"github.com/raygo/raygo/sched/internal/directory"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/failover"
+	"github.com/raygo/raygo/sched/internal/job"
+	"github.com/raygo/raygo/sched/internal/owner"
+	"github.com/raygo/raygo/sched/internal/place"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/rank"
-	"github.com/raygo/raygo/sched/internal/timers"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
-	"github.com/raygo/raygo/sched/place"
 )
 
 // Config is what a Core is made from.

@@ -4,11 +4,11 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/failover"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/replica"
+	"github.com/raygo/raygo/sched/internal/failover"
+	"github.com/raygo/raygo/sched/internal/job"
+	"github.com/raygo/raygo/sched/internal/owner"
 )
 
 // LogView describes this peer's copy of a detached job's log.
@@ -32,6 +32,12 @@ func (c *Core) Followers(id model.JobID) []string {
 
 // Unsaved describes what a detached job could lose with a single peer.
 type Unsaved = owner.Unsaved
+
+// Rules is the version of what the entries of a job's log mean.
+const Rules = job.Rules
+
+// RulesOf returns the version of the rules that a snapshot needs, or 0 for bytes that are no snapshot.
+func RulesOf(snapshot []byte) uint64 { return job.RulesOf(snapshot) }
 
 // Unsaved reports on a detached job that this peer owns: on what one process brought into it, or with 0
 // on all of it.

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // These tests are about which processes keep their calls private, and for how long.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Law 10: a peer is believed only about its own calls, and a route takes no value that the owner must know.

@@ -43,6 +43,4 @@
 //
 // Owner and executor use the same messages on one machine as between two. Here they are structs
 // handed over within the step (hosts.go), so a task is submitted, placed and sent to a worker in one.
-//
-// This package is a part of the peer, and not for programs to import.
 package sched

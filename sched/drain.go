@@ -1,6 +1,6 @@
 package sched
 
-import "github.com/raygo/raygo/sched/msg"
+import "github.com/raygo/raygo/internal/msg"
 
 // DrainPhase returns the phase of this peer.
 func (c *Core) DrainPhase() msg.DrainPhase { return c.step.Drains[c.cfg.Self] }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // newestOwner is the site that owns a job in the highest term. A deposed one may not know it yet.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // ExpireAfter(10), with the unit forgotten, must not make a timer that is due again at once.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // behaviour 144: the owner dies at any moment, again and again, and every getter

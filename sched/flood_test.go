@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/owner"
 )
 
 // limits are what a process was told last.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 const (
@@ -16,9 +16,9 @@ const (
 )
 
 // gate holds back the reports of a worker until their medium results, and the medium values that it has put before
-// them, are safe (sched/owner/backups.go). So if this peer is lost, a task either has not ended and is tried again, or
-// has left nothing that is lost. Reports wait here for the receipts of direct calls too, and the end of an actor for
-// the acks of its results (package private). The worker goes on meanwhile.
+// them, are safe (sched/internal/owner/backups.go). So if this peer is lost, a task either has not ended and is tried
+// again, or has left nothing that is lost. Reports wait here for the receipts of direct calls too, and the end of an
+// actor for the acks of its results (package private). The worker goes on meanwhile.
 type gate struct {
 	// A value is first in unasked, and moves to asked when a report waits for it. It leaves the gate when it is safe or
 	// freed.

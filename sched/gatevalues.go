@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
 )
 
 // valueUse says which of a worker's reports may rely on a medium value that it has stored.
@@ -93,9 +92,9 @@ func (u *unaskedValues) remove(id model.ObjectID) {
 // neededBy lists the values on which a task's report may rely. If the report has a ref inside, that may lead to any.
 func (u *unaskedValues) neededBy(task model.TaskID, hasRefs bool) []model.ObjectID {
 	if hasRefs {
-		return slices.SortedFunc(maps.Keys(u.uses), job.ByObjectID)
+		return slices.SortedFunc(maps.Keys(u.uses), model.ByObjectID)
 	}
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(u.forOne[task])), maps.Keys(u.forAll))
-	slices.SortFunc(ids, job.ByObjectID)
+	slices.SortFunc(ids, model.ByObjectID)
 	return ids
 }

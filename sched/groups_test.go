@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 func (s *site) askAbout(r *model.Request, group []byte) model.TaskID {

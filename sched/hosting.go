@@ -2,8 +2,8 @@ package sched
 
 import (
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // A job that hosts detached actors or placement groups outlives its program: see job.ProgramEnded. To outlive

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/replica"
 )
 
 // Law 10: no peer can talk others into a new owner while the owner is there. After its death only

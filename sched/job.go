@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/failover"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/failover"
+	"github.com/raygo/raygo/sched/internal/job"
+	"github.com/raygo/raygo/sched/internal/owner"
+	"github.com/raygo/raygo/sched/internal/place"
 	"github.com/raygo/raygo/sched/internal/private"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
-	"github.com/raygo/raygo/sched/place"
 )
 
 // jobHere is a job as this peer has it: it runs tasks of it, and may own it.

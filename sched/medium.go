@@ -2,7 +2,7 @@ package sched
 
 import (
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A process sends a medium value (msg.IsMedium) in a frame. The core's caller asks here whether to move it into

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/failover"
-	"github.com/raygo/raygo/sched/job"
+	"github.com/raygo/raygo/sched/internal/failover"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // NamedActor is a living actor with a name, in a job that this peer owns or has a copy of.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func (s *sim) put(v msg.Value, nested ...model.ObjectID) model.ObjectID {

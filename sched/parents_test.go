@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // parentsOf defines a function whose calls each make one call of child, which needs no CPU, and wait for it.

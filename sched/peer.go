@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/failover"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/failover"
 )
 
 // These bound what another peer may make this one keep. A peer lets only half of maxTheirProcs processes

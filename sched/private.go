@@ -2,7 +2,7 @@ package sched
 
 import (
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // This file connects each job's table of private calls to the rest of the core: see package private.

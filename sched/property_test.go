@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // dice draws evenly; rapid draws its seeds, one an action, so that a failure

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // simWithLineage is a core that has seen another peer, so it remembers how objects were made.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/failover"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/failover"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // receive routes a message. A peer is believed only about itself, its own jobs, and what it was given.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // rest tells all cores that all their links rest.

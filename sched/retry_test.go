@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // runs plays attempts until the task is settled and counts them.

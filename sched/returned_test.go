@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A worker that is asked for what it has not begun between two tasks gives all

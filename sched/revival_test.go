@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // endedMaker is an actor that has made stored results at a peer that is now dead, and had ended before.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func (s *site) endAfter(d time.Duration, e *msg.Execute, status model.Status, then func()) {

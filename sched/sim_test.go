@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 func TestMain(m *testing.M) {

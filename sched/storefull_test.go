@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // noRoom says that a task waits for room for what it makes.

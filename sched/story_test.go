@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raygo/raygo/sched/transcript"
+	"github.com/raygo/raygo/internal/transcript"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what the core decides now into testdata/*.txt")

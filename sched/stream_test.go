@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func gen(set ...func(*model.Options)) model.Options {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Law 8: an owner sends a task off and dies before its followers hear of that.

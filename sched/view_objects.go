@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // ObjectView is an object as lists show it.

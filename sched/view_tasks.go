@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/place"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/job"
+	"github.com/raygo/raygo/sched/internal/place"
 )
 
 type (
@@ -20,7 +20,23 @@ type (
 	Terms = place.Terms
 	// WorkerView is a worker as lists show it.
 	WorkerView = executor.WorkerView
+	// Demand counts the tasks of a class that wait for a slot.
+	Demand = executor.Demand
+	// Use is a task, an actor or a bundle that has resources of this machine.
+	Use = executor.Use
 )
+
+// The phases of a Use.
+const (
+	PhaseStarting = executor.PhaseStarting
+	PhaseFetching = executor.PhaseFetching
+	PhaseRunning  = executor.PhaseRunning
+	PhaseScript   = executor.PhaseScript
+	PhaseBlocked  = executor.PhaseBlocked
+)
+
+// WhoRefused is where the refusals begin in the reason why a class waits. They may quote the job's errors.
+const WhoRefused = place.WhoRefused
 
 // foreign yields the job's unfinished tasks at this peer that are not in a state here: those of another owner, and
 // private ones. It reports whether yield has taken all.

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // Uses calls f with each task, actor and bundle that has resources of this machine.

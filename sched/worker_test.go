@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // aheadSim is a machine with one CPU whose class is known to be short, so that

@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Actor is a handle of an actor: a value of type S that lives in a worker of its own, and whose methods

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The class of a named actor says which build it runs. A program that asks for that actor with GetIfExists can then

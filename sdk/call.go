@@ -11,8 +11,8 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // callInline limits the bytes of arguments inside one call. The rest go through the store.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Outcome is the result of Cancel.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var contextDeadline = context.DeadlineExceeded

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/unsaved"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Checkpoint has an actor's state saved in the cluster, so that it outlives its process and its machine. The
@@ -112,7 +112,7 @@ const (
 	longPauseWait = 9 * time.Second
 )
 
-// saver is what a worker needs to save its actor's state: see sdk/ipc/checkpoint.go. Its fields
+// saver is what a worker needs to save its actor's state: see internal/ipc/checkpoint.go. Its fields
 // that are not atomic are written only by the task goroutine.
 type saver struct {
 	state savable

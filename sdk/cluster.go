@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // NodeInfo describes one peer of the cluster. Total and Free are its resources, as in

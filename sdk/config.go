@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // InitOption is an option of Main and Init.
@@ -81,7 +81,7 @@ func Address(address string) InitOption {
 }
 
 // WithDialer attaches through d instead of an address. The socket that d returns must speak the
-// protocol of sdk/ipc. p2p.Connect uses this option.
+// protocol of internal/ipc. p2p.Connect uses this option.
 func WithDialer(d Dialer) InitOption {
 	return func(c *config) error { c.dialer = d; return nil }
 }

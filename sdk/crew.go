@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // crew has the actors of a [Pool] in one job, and knows which of them can take a call.

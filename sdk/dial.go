@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hostport"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // AddressEnv names the environment variable with the address of the peer.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/sdk/internal/govalue"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
-// itemDigest covers the items that a generator has yielded so far: see sdk/ipc/digest.go.
+// itemDigest covers the items that a generator has yielded so far: see internal/ipc/digest.go.
 type itemDigest struct {
 	sum     keyHash
 	encoder govalue.Encoder

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // freed is the outcome of an object that this process released.

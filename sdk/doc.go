@@ -70,4 +70,4 @@
 // knows whether they may run twice. A detached job is sent again the calls that it never got.
 package raygo
 
-//go:generate go run ./gen -o tasks_gen.go
+//go:generate go run ./internal/gen -o tasks_gen.go

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"weak"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // handle is what a Ref points to. Two Refs are equal if they have the same handle. Its cleanup runs

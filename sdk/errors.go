@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Errors that come from raygo itself. They are wrapped with details, so test for them with

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // noteFilesWait is how long the end of a program waits to learn where its files are.

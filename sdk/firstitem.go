@@ -1,8 +1,8 @@
 package raygo
 
 import (
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // askForFirst tells the job's owner, once, that the first item is awaited.

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A Get or Wait whose deadline has already passed still takes pollGrace to read frames that have

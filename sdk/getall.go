@@ -5,8 +5,8 @@ import (
 	"runtime"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // GetAll waits for the values of refs and returns them in the same order. It returns at the first

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ErrGroupRemoved means that a placement group was removed, or that there is no such group.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"weak"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // newEntry makes the entry of an object that this process made, without a

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/simhook"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // hosted is the state of a worker that runs inside another process. over is closed where a worker

@@ -6,8 +6,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // inbound is a task's arguments as they arrived.

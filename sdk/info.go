@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // TaskInfo describes the running task.

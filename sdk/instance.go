@@ -7,8 +7,8 @@ import (
 	"os"
 	"runtime/debug"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // instance is the actor that lives in a worker. The task of its constructor is the worker's current one

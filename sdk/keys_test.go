@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 var registeredZone = RegisterZone(time.FixedZone("registered", 9*3600))

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // limit applies a Limits frame from the peer.

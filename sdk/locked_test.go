@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // The methods of these types hide the entry "busy", which stands for a write under way. So it shows without a race

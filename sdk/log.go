@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // logMutex keeps this package's messages on stderr from interleaving. It also guards statusLine,

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // WorkerEnv names the environment variable that tells a program that it is a worker. Its value is

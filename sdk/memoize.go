@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/internal/inputs"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Memoize declares the function pure: a call with the same arguments may be answered with an earlier result of the

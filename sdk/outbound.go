@@ -10,8 +10,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // outbound gathers the result of a task.

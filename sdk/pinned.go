@@ -1,6 +1,6 @@
 package raygo
 
-import "github.com/raygo/raygo/sdk/ipc"
+import "github.com/raygo/raygo/internal/ipc"
 
 // uses says what needs a stored value to stay where it is. The peer has pinned the value for this process, which
 // unpins it when the last use ends. Guarded by attachment.mu.

@@ -6,8 +6,8 @@ import (
 	"iter"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // resume says where a retried generator continues.

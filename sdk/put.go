@@ -9,9 +9,9 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/sdk/internal/govalue"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // PutOption is an option of Put.

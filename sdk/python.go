@@ -17,10 +17,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/internal/rawjson"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // PythonDir gives the job the Python modules in dir, for Python0 to Python5 and their generators.

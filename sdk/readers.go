@@ -3,10 +3,10 @@ package raygo
 import (
 	"sync/atomic"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
-// readers says who may read a value, which decides how it is encoded: see sdk/ipc/govalues.go. The Code of a Go
+// readers says who may read a value, which decides how it is encoded: see internal/ipc/govalues.go. The Code of a Go
 // function's class is thisBuild or anyBuild, as one byte, and then the function's outline. That byte holds for the
 // results, and for all that the task makes.
 type readers uint8

@@ -3,7 +3,7 @@ package raygo
 import (
 	"sync"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // recentPuts has the last medium values that this process has put. Only these keep their bytes here, which spares a

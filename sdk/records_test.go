@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestARecordOfSlogKeepsItsFormatAndGetsItsOrigin(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Refs that the garbage collector found dropped are released in batches.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A detached job can get out of its driver's reach: the driver's machine was offline, or its peer is no

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/backoff"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Timing of reconnection.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	_ "time/tzdata"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/testmode"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // behaviour 2

@@ -7,8 +7,8 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/sdk/internal/govalue"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // draw makes types and values from a seed.

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // blockState says whether a task holds its CPU.

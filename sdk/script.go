@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A program that raygo submit starts does not run its driver. It begins a detached job with one task, and

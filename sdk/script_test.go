@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestAScriptGetsACopyOfItsFolderOnlyWhereThatIsMissing(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // sendArchive adds the archive at path to the job, and returns the archive's CID.

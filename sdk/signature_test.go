@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 type stockItem struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // maxStacks bounds the text of all goroutines. The peer cuts it further.
@@ -30,7 +30,7 @@ func (w *worker) sendStack() error {
 // usersGoroutines keeps of a dump the task's goroutine, which comes first, and those that tasks started.
 func usersGoroutines(dump string) string {
 	sdk := reflect.TypeFor[worker]().PkgPath()
-	system := []string{sdk + ".", sdk + "/ipc.", "os/signal.", "runtime."}
+	system := []string{sdk + ".", reflect.TypeFor[ipc.Conn]().PkgPath() + ".", "os/signal.", "runtime."}
 	isUsers := func(function string) bool {
 		isPrefix := func(prefix string) bool { return strings.HasPrefix(function, prefix) }
 		return function != "" && !slices.ContainsFunc(system, isPrefix)

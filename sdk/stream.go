@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Stream delivers the items of a generator in order, while they are produced. Each item is consumed

@@ -3,8 +3,8 @@ package raygo
 import (
 	"fmt"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A peer hangs up on a process that sends a frame above ipc.MaxFrame. Large values go through the store, so only the

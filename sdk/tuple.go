@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"unsafe"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Tuple2 is the result of a function that returns two values, each an object of

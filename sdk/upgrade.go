@@ -13,10 +13,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/sdk/internal/unsaved"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Upgrade restarts an actor that has a [Checkpoint] on the code of this program. The actor finishes its running

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // waitSet is a set of awaited refs. It is kept between calls of Wait, so that a call on the

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/bundle"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // WorkingDir sends a directory to the peers, and has tasks and actors run in a copy of it. They can then open its files

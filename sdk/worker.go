@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/draining"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // worker runs the tasks that the peer sends, one at a time. One goroutine runs them, which is called the

@@ -16,11 +16,11 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // SeedVariable is the environment variable that replays a seed printed by Run.

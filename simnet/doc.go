@@ -13,9 +13,6 @@
 //	}
 //
 // The peers are real ones: scheduler, object store, links with their handshake, hash table and
-// gossip are what raygo-peer runs. Only the network (simnet/hosts), the clock and the worker
+// gossip are what raygo-peer runs. Only the network, the clock and the worker
 // processes are simulated. Workers are goroutines.
-//
-// The package's own tests also run simnet/world: random worlds from seeds, a named world for each
-// behaviour, and a thousand peers for README.md.
 package simnet

@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.15"
-      - run: go test ./internal/platform/... ./objects ./sdk/ipc
+      - run: go test ./internal/platform/... ./objects ./internal/ipc
       - run: go run ./cmd/raygo demo
       - run: pip install ./sdk/python -r sdk/python/requirements-test.txt
       - run: pytest tests/test_{platform,calls,objects,actors,tutorial}.py

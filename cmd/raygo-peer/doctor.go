@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/process/machine"
+	"github.com/raygo/raygo/internal/process/python"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/python"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func newDoctor() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/hostport"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // bridgeAuto is the value of --bridge that stands for the cluster that this machine has joined.

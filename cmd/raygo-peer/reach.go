@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/machine"
 )
 
 // askLimit bounds how long the running peer may take to answer the doctor.

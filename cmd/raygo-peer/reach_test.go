@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/machine"
 )
 
 // The doctor asks the peer that runs how it is reached, and says what to do when

@@ -7,9 +7,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/transcript"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/transcript"
 )
 
 func TestRecordHasWhatHappened(t *testing.T) {

@@ -15,11 +15,11 @@ import (
 	"github.com/go-logr/logr"
 	"go.opentelemetry.io/otel"
 
+	"github.com/raygo/raygo/internal/dashboard"
 	"github.com/raygo/raygo/internal/hangup"
+	"github.com/raygo/raygo/internal/process/cgroup"
+	"github.com/raygo/raygo/internal/process/procs"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/cgroup"
-	"github.com/raygo/raygo/node/dashboard"
-	"github.com/raygo/raygo/node/procs"
 )
 
 // serve runs a peer until it is told to stop and everything it started has

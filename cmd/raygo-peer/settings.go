@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/lifetime"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
 )
 
 // settings holds the values of flags, environment variables and the config file. Most flags write to node directly. The

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A peer that leaves while its scaler is out of reach, on a closed laptop for example, is not replaced when

@@ -7,9 +7,9 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestActorsAreSeenFromAnyPeerAndAfterARestart(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/execcmd"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // inFolder runs a script in a new folder with a few files, and returns all that it prints.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var burnTask = raygo.Func0(burn)

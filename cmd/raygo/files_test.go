@@ -5,8 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The holder of a copy delivers it to the submitter, whose original has just been removed.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestPlacementGroupsAreListedAndExplained(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/launch"
 )
 
 // A task can read neither the keys of a throwaway cluster nor the program of raygo run.

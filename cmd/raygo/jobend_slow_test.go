@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // A job that is over says how it ended, why, and how many tasks it had.

@@ -3,7 +3,7 @@ package main
 import (
 	"encoding/json"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // jobs lists them, the latest first.

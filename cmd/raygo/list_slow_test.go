@@ -9,8 +9,8 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // behaviour 229

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

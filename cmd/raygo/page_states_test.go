@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/browsertest"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (

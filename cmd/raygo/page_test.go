@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/browsertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // counted are the functions of `raygo summary tasks`, as the page counts their tasks: those that

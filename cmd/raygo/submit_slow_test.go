@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestASubmittedProgramEndsItsJob(t *testing.T) {

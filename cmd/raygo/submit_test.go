@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestSubmitRefusesFlagsThatMakeNoSense(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"os"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // serveTasks runs this process as a worker if a peer started it as one, and then never returns. The

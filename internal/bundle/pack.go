@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Bounds on what a bundle unpacks to.

@@ -9,7 +9,7 @@
 //   - A field of a CBOR record: add it under a new key. Never reuse a key. Some types of the protocols
 //     are stored too: wire.JobInfo, msg.Charter and ipc.JobRow.
 //   - A job's log is positional. Only append fields and kinds of entries: the lines that
-//     sched/job/testdata/layout.txt has must not change.
+//     sched/internal/job/testdata/layout.txt has must not change.
 //   - What an existing entry of a job's log does: raise job.Rules, and keep the old rules for old
 //     jobs.
 //   - An event or a field of one: raise transcript.Version, once in a release, and keep reading what
@@ -17,7 +17,7 @@
 //   - Any other file: raise its version, and keep reading the old one.
 //
 // A stored job contains its SDK, which reads that job's values and checkpoints. So a peer keeps its
-// side of sdk/ipc for every release, and the start file and variables that it gives to Python workers.
+// side of internal/ipc for every release, and the start file and variables that it gives to Python workers.
 //
 // internal/rigs/compat opens the data directories of every release.
 package format

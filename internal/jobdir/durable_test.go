@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestWhatARebootLeavesOfAnOpenFolder(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // formerRetention is how long releases before 0.8.0 kept a folder, unless its peer's user said otherwise.

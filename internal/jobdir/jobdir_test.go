@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func must[T any](v T, err error) T {

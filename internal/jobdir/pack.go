@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/format"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // MaxOutput is how much of the end of a program's output is kept with its files.

@@ -10,7 +10,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Bounds of one answer.

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A Shelf is a directory with folders, whose names begin with their job's ID. Several peers of one user may share

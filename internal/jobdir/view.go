@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Reachable is a folder with the way to it.

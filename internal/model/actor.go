@@ -122,7 +122,7 @@ const (
 )
 
 // UpgradeVariable in the Env of a constructor's class has the ID of an actor. A call of that class makes no actor. It
-// moves this one to the class, and its result 0 is empty once that is done: see sched/job/upgrade.go.
+// moves this one to the class, and its result 0 is empty once that is done: see sched/internal/job/upgrade.go.
 const UpgradeVariable = "RAYGO_UPGRADE_OF"
 
 // Upgrades returns the actor that UpgradeVariable names, or nil.
@@ -185,7 +185,7 @@ func (o *ActorOptions) inRange() bool {
 		len(o.Meta) <= MaxMeta && o.Concurrency >= 0 && o.Concurrency <= MaxConcurrency
 }
 
-// The indices of the outcomes that are an actor's state. They name no object. See sdk/ipc/checkpoint.go.
+// The indices of the outcomes that are an actor's state. They name no object. See internal/ipc/checkpoint.go.
 const (
 	CheckpointIndex     = HandleIndex - 1 // The actor goes on after it.
 	LastCheckpointIndex = HandleIndex - 2 // The incarnation begins no more calls.

@@ -8,7 +8,7 @@ const MaxBundles = 10_000
 // AnyBundle is the index of a task that may run in every bundle of its group.
 const AnyBundle = -1
 
-// The operations on placement groups. A group has the ID of the call that created it. Package sdk/ipc
+// The operations on placement groups. A group has the ID of the call that created it. Package internal/ipc
 // describes the arguments and the answers.
 const (
 	// OpCreateGroup creates the group that Request.Group describes. It may have a Name.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
@@ -69,7 +70,7 @@ func (p ProcID) Gave(t TaskID) bool {
 }
 
 // Receipt returns an ID that names no object. A driver that has attached again asks for it, to learn
-// which of its calls and puts the job has received: see package sdk/ipc.
+// which of its calls and puts the job has received: see package internal/ipc.
 func Receipt(job JobID, proc ProcID) ObjectID { return NewTaskID(job, proc, 0).Object(0) }
 
 // Job is the job the task belongs to.
@@ -160,3 +161,6 @@ func (o ObjectID) In(job JobID) ObjectID {
 	}
 	return o
 }
+
+// ByObjectID orders IDs, for loops whose effects must not depend on the order of a map.
+func ByObjectID(a, b ObjectID) int { return bytes.Compare(a[:], b[:]) }

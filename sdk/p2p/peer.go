@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
 )
 
 // Peer is a peer that runs inside this process.

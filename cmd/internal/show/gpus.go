@@ -3,7 +3,7 @@ package show
 import (
 	"fmt"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // GPU is one GPU, with the host that has it.

@@ -14,7 +14,7 @@ import (
 )
 
 // table is the file that lists behaviours and their tests.
-const table = "sdk/behaviours/README.md"
+const table = "internal/rigs/behaviours/README.md"
 
 const updateCommand = "go test ./internal/rigs/archtest -update"
 

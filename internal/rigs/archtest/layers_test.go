@@ -20,7 +20,7 @@ const module = "github.com/raygo/raygo"
 const moduleRoot = "../../.."
 
 // A layer is a rule about what some packages of this module may import from it. A pattern is a
-// path within the module, or "." for the root. "a/..." is a and all below it, "a/*/..." only the latter.
+// path within the module. "a/..." is a and all below it, "a/*/..." only the latter.
 type layer struct {
 	packages []string
 	only     []string // if set, all that they may import
@@ -28,49 +28,60 @@ type layer struct {
 	why      string
 }
 
+// corePackages are sched and those of its parts that other packages use too.
+var corePackages = []string{"sched/...", "internal/msg", "internal/replica", "internal/timers"}
+
+// peerPackages are node and those of its parts that commands or rigs use too.
+var peerPackages = []string{
+	"node/...", "internal/network/...", "internal/process/...", "internal/dashboard", "internal/disk",
+	"internal/transcript",
+}
+
 // layers is the drawing of ARCHITECTURE.md.
 var layers = []layer{
 	{
-		packages: []string{"."}, never: []string{"..."},
-		why: "the root holds the words that all layers share",
+		packages: []string{"internal/model"}, never: []string{"..."},
+		why: "it holds the types that all layers share",
 	},
 	{
-		packages: []string{"sched/..."}, only: []string{".", "sched/...", "internal/backoff"},
+		packages: corePackages, only: slices.Concat(corePackages, []string{"internal/model", "internal/backoff"}),
 		why: "the core decides and knows nothing of who carries it out",
 	},
 	{
-		packages: []string{"sched/job/...", "sched/replica/...", "sched/msg/..."},
-		never:    []string{"sched", "sched/owner", "sched/place", "sched/executor", "sched/failover"},
-		why:      "followers run a job's state and its log without a scheduler",
+		packages: []string{"sched/internal/job", "internal/replica", "internal/msg"},
+		never: []string{
+			"sched", "sched/internal/owner", "sched/internal/place", "sched/internal/executor",
+			"sched/internal/failover",
+		},
+		why: "followers run a job's state and its log without a scheduler",
 	},
 	{
-		packages: []string{"objects/..."}, only: []string{".", "objects/...", "internal/..."},
-		why: "the store is a library that node wires up",
+		packages: []string{"objects", "gossip", "dht"}, only: []string{"internal/..."},
+		never: slices.Concat(corePackages, peerPackages, []string{"internal/ipc"}),
+		why:   "the store, gossip and the DHT are libraries that node wires up",
 	},
 	{
-		packages: []string{"gossip/..."}, only: []string{".", "gossip/...", "internal/..."},
-		why: "gossip is a library that node wires up",
+		packages: []string{"internal/network/swarm", "internal/network/topic"},
+		only:     []string{"objects", "gossip", "internal/..."},
+		never:    slices.Concat(corePackages, peerPackages, []string{"internal/ipc"}),
+		why:      "it only puts the store or gossip on the network",
 	},
 	{
-		packages: []string{"dht/..."}, only: []string{".", "dht/...", "internal/..."},
-		why: "the DHT is a library that node wires up",
+		packages: []string{"sdk", "internal/ipc", "sdk/internal/..."},
+		only:     []string{"sdk/internal/...", "internal/..."}, never: slices.Concat(corePackages, peerPackages),
+		why: "a program talks to its peer through internal/ipc alone",
 	},
 	{
-		packages: []string{"sdk", "sdk/ipc", "sdk/internal/..."},
-		only:     []string{".", "sdk/ipc", "sdk/internal/...", "internal/..."},
-		why:      "a program talks to its peer through sdk/ipc alone",
-	},
-	{
-		packages: []string{"node/..."}, never: []string{"sdk", "sdk/p2p", "cmd/...", "simnet/..."},
+		packages: peerPackages, never: []string{"sdk", "sdk/p2p", "cmd/...", "simnet", "internal/hosts"},
 		why: "a peer knows nothing of the programs, commands and simulations that run it",
 	},
 	{
-		packages: []string{"objects/...", "gossip/...", "dht/...", "node/...", "sdk/...", "cmd/...", "simnet/..."},
+		packages: slices.Concat(peerPackages, []string{"objects", "gossip", "dht", "sdk/...", "cmd/...", "simnet"}),
 		never:    []string{"internal/rigs/..."},
 		why:      "only tests use the rigs",
 	},
 	{
-		packages: []string{"node/*/..."}, never: []string{"node"},
+		packages: slices.Concat([]string{"node/*/..."}, peerPackages[1:]), never: []string{"node"},
 		why: "node wires its parts together, and no part reaches back",
 	},
 	{
@@ -86,7 +97,7 @@ var layers = []layer{
 
 // thin are the packages that programs without a peer inside link: neither they
 // nor anything they import may bring in what is heavy.
-var thin = []string{".", "sdk/ipc", "sdk", "objects"}
+var thin = []string{"internal/model", "internal/ipc", "sdk", "objects"}
 
 // heavy are prefixes of what thin packages never link.
 var heavy = []string{
@@ -106,13 +117,8 @@ type pkg struct {
 	Module                *struct{ Path string }
 }
 
-// short is the package's path within the module; "." is the root.
-func (p *pkg) short() string {
-	if p.ImportPath == module {
-		return "."
-	}
-	return strings.TrimPrefix(p.ImportPath, module+"/")
-}
+// short is the package's path within the module.
+func (p *pkg) short() string { return strings.TrimPrefix(p.ImportPath, module+"/") }
 
 // listed runs go list once for all tests here.
 var listed = sync.OnceValues(func() (map[string]*pkg, error) {
@@ -204,11 +210,7 @@ func TestProgramsStayThin(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range thin {
-		path := module
-		if name != "." {
-			path += "/" + name
-		}
-		p := all[path]
+		p := all[module+"/"+name]
 		if p == nil {
 			t.Errorf("package %s is gone: take it out of thin in layers_test.go", name)
 			continue

@@ -144,7 +144,7 @@ func mutate(t *testing.T, all []mutant) *mutatedCore {
 	}
 	c.overlay = c.write(t, "overlay.json", overlay)
 	for _, p := range packages(t) {
-		if strings.HasPrefix(p.short(), "sched") && len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 {
+		if inCore(p.ImportPath) && len(p.TestGoFiles)+len(p.XTestGoFiles) > 0 {
 			c.tested = append(c.tested, p.short())
 		}
 	}
@@ -181,7 +181,7 @@ func (c *mutatedCore) trials(m mutant) (all []trial) {
 			all = append(all, trial{folder, args})
 		}
 	}
-	return append(all, trial{"simnet", []string{"-test.run=^Test.*Worlds$", "-worlds=300"}})
+	return append(all, trial{"internal/rigs/worlds", []string{"-test.run=^Test.*Worlds$", "-worlds=300"}})
 }
 
 var failedTest = regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)

@@ -46,13 +46,16 @@ func nodeLayers(t *testing.T) map[string]nodeLayer {
 			current, members = nodeLayer{"the family " + members[0], current.height + 1}, members[1:]
 		}
 		for _, member := range members {
-			layerOf["node/"+member] = current
+			if !strings.HasPrefix(member, "internal/") {
+				member = "node/internal/" + member
+			}
+			layerOf[member] = current
 		}
 	}
 	for _, row := range listUnder(t, string(doc), "The parts") {
 		part := strings.Fields(row)[0]
 		current = nodeLayer{"the part " + part, current.height + 1}
-		layerOf["node/"+part] = current
+		layerOf["node/internal/"+part] = current
 	}
 	return layerOf
 }
@@ -65,7 +68,7 @@ func TestPackagesBelowNodeKeepToTheirLayers(t *testing.T) {
 			t.Errorf("%s names a package that is gone: %v", nodeDoc, err)
 		}
 	}
-	// A package that is not listed, such as node/launch/cell, belongs to the listed one above it.
+	// A package that is not listed, such as internal/process/launch/cell, belongs to the listed one above it.
 	find := func(path string) (nodeLayer, bool) {
 		for listed, l := range layerOf {
 			if matches([]string{listed + "/..."}, path) {
@@ -75,7 +78,7 @@ func TestPackagesBelowNodeKeepToTheirLayers(t *testing.T) {
 		return nodeLayer{}, false
 	}
 	for _, p := range packages(t) {
-		if !strings.HasPrefix(p.short(), "node/") {
+		if p.short() == "node" || p.short() == "internal/transcript" || !matches(peerPackages, p.short()) {
 			continue
 		}
 		own, ok := find(p.short())

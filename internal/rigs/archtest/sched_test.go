@@ -18,11 +18,11 @@ import (
 // pureImports is all that the pure core may import. math/rand/v2 is there for
 // generators made from a seed; see seeded.
 var pureImports = []string{
-	module, "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps", "math", "math/bits",
-	"container/list", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
-	// Raft's random timeouts are never used: see sched/replica, whose tests run seeds twice.
+	module + "/internal/model", "bytes", "cmp", "container/heap", "encoding/binary", "errors", "fmt", "iter", "maps",
+	"math", "math/bits", "container/list", "math/rand/v2", "slices", "sort", "strconv", "strings", "time", "unicode",
+	// Raft's random timeouts are never used: see internal/replica, whose tests run seeds twice.
 	"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb", "go.etcd.io/raft/v3/tracker", "google.golang.org/protobuf/proto",
-	// For the codec of sched/job, which sorts the keys of maps.
+	// For the codec of sched/internal/job, which sorts the keys of maps.
 	"reflect",
 }
 
@@ -73,10 +73,8 @@ func core(t *testing.T) []*pkg {
 }
 
 func inCore(path string) bool {
-	if path == module+"/internal/backoff" { // the core imports it, so it is held to the same rules
-		return true
-	}
-	return strings.HasPrefix(path+"/", module+"/sched/") && path != module+"/sched/transcript"
+	// The core imports internal/backoff, so that is held to the same rules.
+	return matches(slices.Concat(corePackages, []string{"internal/backoff"}), strings.TrimPrefix(path, module+"/"))
 }
 
 func pure(t *testing.T, p *checked) {

@@ -90,20 +90,16 @@ func TestEveryPackageHasAComment(t *testing.T) {
 // stable are the packages that programs may import.
 var stable = []string{"sdk", "sdk/p2p", "sdk/otelraygo", "sdk/lint", "simnet"}
 
-const notForPrograms = "This package is a part of the peer, and not for programs to import."
+// components are the top-level packages that show the architecture.
+var components = []string{"node", "dht", "gossip", "objects", "sched"}
 
-// Import paths stay once they are released, so these cannot move under internal.
-func TestOtherPackagesSayThatTheyAreNotStable(t *testing.T) {
+func TestOtherPackagesAreInternal(t *testing.T) {
 	t.Chdir(moduleRoot)
-	_, all := sources(t)
-	for _, s := range all {
-		path := s.pkg.short()
-		importable := s.pkg.Name != "main" && !strings.Contains("/"+path+"/", "/internal/")
-		if s.test || s.file.Doc == nil || !importable || slices.Contains(stable, path) {
-			continue
-		}
-		if doc := s.file.Doc.Text(); !strings.Contains(doc, notForPrograms) && !strings.Contains(doc, "only tests") {
-			t.Errorf("end the package comment in %s with: %s", s.path, notForPrograms)
+	for _, p := range packages(t) {
+		path := p.short()
+		importable := p.Name != "main" && !strings.Contains("/"+path+"/", "/internal/")
+		if importable && !slices.Contains(stable, path) && !slices.Contains(components, path) {
+			t.Errorf("programs can import package %s: move it under a folder named internal", path)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
 )
 
 // must ends a test on an error: must(f())(t).

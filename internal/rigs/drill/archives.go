@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // uploadArchive gives an archive to one server, if the program uses archives. Peers check only its hash and its mark.

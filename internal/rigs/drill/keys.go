@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Only Python has calls for the directory's keys and values. So the programs that use them here speak the

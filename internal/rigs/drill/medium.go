@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // mediumSize is the size in bytes of a value that fits a frame, and goes from peer to peer as an object.

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/drill"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // grace is the default. A short silence may last nearly as long, and on a busy machine the peers need some seconds of

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/backoff"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Kind is what a machine is to its cluster.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestJoinOutlivesAPeer(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var length = raygo.Func1(lengthFn)

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/raygo/raygo/node/cgroup"
+	"github.com/raygo/raygo/internal/process/cgroup"
 	raygo "github.com/raygo/raygo/sdk"
 )
 

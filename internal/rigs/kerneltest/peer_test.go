@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/process/cgroup"
 	"github.com/raygo/raygo/internal/rigs/testcache"
-	"github.com/raygo/raygo/node/cgroup"
 	raygo "github.com/raygo/raygo/sdk"
 )
 

@@ -1,6 +1,6 @@
 // Command likemac runs a command on a Linux that lacks some of what macOS lacks. It needs root.
 //
-//	likemac go test -tags portable ./sdk/behaviours
+//	likemac go test -tags portable ./internal/rigs/behaviours
 //
 // /proc is covered. Only /dev/fd still works, and the stand-ins for macOS's list of processes find /proc/covered.
 // The kernel refuses shared mappings and holes that are not aligned to 16 KiB, memory files, signals at a parent's

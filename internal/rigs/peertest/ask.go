@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Ask puts a question to the peer as a command does and decodes the answer.

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/otelraygo"
 )
 

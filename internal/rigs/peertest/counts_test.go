@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Attempts that failed can be told from tasks that did, wherever they ran, and what runs says

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A test cannot be sent to a worker, so the worker comes to the test. The process that the peer starts passes its

@@ -6,10 +6,10 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Peers inside one process make a cluster too, which is how the race detector

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // How a detached job's program ended, and then the job, is known after the owner of that time has gone.

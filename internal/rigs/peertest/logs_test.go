@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var printNumbered = raygo.Func1(printNumberedLines)

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var passOn = raygo.Func1(passIt, raygo.Name("passOn"))

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A machine with the cluster's key admits itself, another joins with an invite,

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // counted is what a peer has counted under a name, with labels if it has any, and

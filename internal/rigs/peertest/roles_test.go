@@ -18,17 +18,17 @@ import (
 
 	"github.com/raygo/raygo/dht"
 	"github.com/raygo/raygo/gossip"
-	"github.com/raygo/raygo/gossip/topic"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/host"
+	"github.com/raygo/raygo/internal/network/link"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/topic"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/host"
-	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // liar is a member that says whatever it likes, on a host of its own: it has a

@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/internal/rigs/peertest"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 var (

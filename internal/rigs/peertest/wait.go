@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Eventually waits until ok holds, and fails the test after a minute. what says what ok looks for.

@@ -14,17 +14,17 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/link"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/swarm"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/rigs/peertest"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // invited starts a peer that joined with an invite of a role, for a user or "".

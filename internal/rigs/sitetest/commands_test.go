@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 func (s *site) warnsOf(at, text string) {

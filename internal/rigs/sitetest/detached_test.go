@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // The laws of detached jobs, with whole peers: what a job accepted can be had, and no answer about a job

@@ -12,13 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/rigs/drill"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // drillSample has each start, fault and role, and the drills that have failed once. .ci/run drills draws others.

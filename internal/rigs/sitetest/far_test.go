@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // A job often begins as soon as its machines have joined, before any periodic measurement.

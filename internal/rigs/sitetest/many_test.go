@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // TestALargeCluster gives the figures of docs/reference/scale.md. Its steps share one cluster, because with -many the

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 func TestTheKeyLiesInASafeForMonths(t *testing.T) {

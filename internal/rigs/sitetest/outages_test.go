@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 var (

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // pod is the configuration that deploy/kubernetes gives to all its peers: one token, and the addresses of all.

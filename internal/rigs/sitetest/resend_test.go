@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // outOfReach cuts a peer off, lets its program go on, and heals the network after a while.

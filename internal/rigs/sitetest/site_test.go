@@ -19,12 +19,12 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/drill"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 var peerLogs = flag.Bool("peer-logs", false, "show what the peers log")

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 // agedSession is that of a driver which has only a few sequence numbers left.

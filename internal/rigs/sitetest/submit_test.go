@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/rigs/drill"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sched/msg"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 func TestAJobOfTheFirstMachineIsManagedFromItsUsersOthers(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/simnet/hosts"
 )
 
 func TestAnActorKeepsItsStateWhileThePeersWithItsLogAreOff(t *testing.T) {

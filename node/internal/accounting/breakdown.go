@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // causes are in the order in which a task meets them.

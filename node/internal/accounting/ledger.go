@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/scrape"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

@@ -19,8 +19,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/scrape"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/fetch"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // roomRetry is the least time between two requests for the room of one item.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/raygo/raygo/internal/bundle"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // maxArchive has room for the largest content, and the names of its files.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // These are the intervals at which the peer checks whether it may read a process again.

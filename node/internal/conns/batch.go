@@ -1,9 +1,9 @@
 package conns
 
 import (
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // batch collects the events of the frames that have arrived. Submits and results live in reused

@@ -6,10 +6,10 @@ import (
 	"os"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A child is a process that came by the socket of a job, as an ordinary driver or command: a submitted program, or

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func (p *Proc) decodeForget(b []byte) error {

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // decode turns a frame into an event, copying what outlives the frame. Frames

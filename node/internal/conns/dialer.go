@@ -7,10 +7,10 @@ import (
 	"os"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/process/launch"
 )
 
 // answerDialer answers ipc.QueryDialer.

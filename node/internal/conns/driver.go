@@ -3,11 +3,11 @@ package conns
 import (
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/plaintext"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The Proc of a driver is a jobs.Driver. The loop is held for all of this file.

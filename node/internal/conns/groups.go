@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // groupBeyondJob does for a request about a placement group what beyondJob does for actors.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Bounds on attached programs.

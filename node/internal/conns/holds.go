@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // maxHolds bounds a peer's holds, and half of its store bounds their bytes. At a bound, a repeated

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A job's owner knows only that job. So a process's own peer sees to the calls that concern others: those

@@ -3,12 +3,12 @@ package conns
 import (
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/fetch"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Notify tells a process that an object is ready: with the value if that is

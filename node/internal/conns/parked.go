@@ -4,9 +4,9 @@ import (
 	"context"
 	"maps"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A call about a name may wait long for the directory. Its caller waits for the answer, but the process's other

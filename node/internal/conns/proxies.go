@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/gateway"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // maxProxies bounds the actors of other jobs that one process has a proxy for. For one more, it lets go of

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/node/internal/inspect"
 )
 
 // An answer takes memory until it is read, so answers are made no faster than a program reads.

@@ -31,19 +31,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
-	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/inspect"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/fetch"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/identity"
+	"github.com/raygo/raygo/node/internal/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/tracing"
+	"github.com/raygo/raygo/node/internal/tracing"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config is what a Table works with.

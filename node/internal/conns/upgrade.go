@@ -3,9 +3,9 @@ package conns
 import (
 	"context"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/gateway"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // answerAboutCode answers ipc.QueryActorBuild and ipc.QueryUpgrade.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/format"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/internal/rawjson"
 	"github.com/raygo/raygo/internal/raytoken"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Each peer notes its secret paths in one file, so that the user's other peers can hide them from

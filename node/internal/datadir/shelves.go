@@ -7,10 +7,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/internal/startup"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ShelfIn is where a data directory keeps the files of jobs. Package jobdir says what a shelf is.

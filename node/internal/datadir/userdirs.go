@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/lockdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // userDirs are the directories where this user's peers and commands keep secrets by default. Every

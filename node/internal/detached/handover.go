@@ -9,11 +9,11 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // soleEvery is how often a peer that leaves asks whether it is still needed.

@@ -16,16 +16,16 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config is what a Keeper works with.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // IsLost reports whether a job whose end nobody lists has gone with peers that are gone for good: all other

@@ -9,12 +9,12 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // If the other voters of a job's replicated log are gone for good, the log can never have a majority

@@ -11,13 +11,13 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/owner"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/sched"
 )
 
 // A driver may leave a detached job once the job's log, its program and the objects that it cannot
@@ -211,7 +211,7 @@ func (k *Keeper) safetyHere(ctx context.Context, j *jobs.Job, proc model.ProcID)
 
 // remainingRisk returns the warning for a job that is as safe as it can be made now, or "" if it needs none. A peer
 // that is unreachable may stay so for days, so nobody waits for it.
-func (k *Keeper) remainingRisk(ctx context.Context, u *owner.Unsaved) string {
+func (k *Keeper) remainingRisk(ctx context.Context, u *sched.Unsaved) string {
 	var risks []string
 	if len(u.Keepers) < 2 {
 		holder := k.Self.ID

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 func TestAMissingAnswerNeitherEndsAWaitNorHidesProgress(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // Unknown returns the answer to any ShowAsk about a job of which this peer knows nothing, or else nil.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Stuck warns of the jobs whose log is here and which have no owner, and likewise of the directory.

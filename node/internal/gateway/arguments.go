@@ -3,8 +3,8 @@ package gateway
 import (
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // arguments is the state of a call on its way to the host, which is the actor's job.

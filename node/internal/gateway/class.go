@@ -1,8 +1,8 @@
 package gateway
 
 import (
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // WorkerMark is the variable that a worker is started with if it is to be a proxy, and no process.

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // promiseClass is the number of the class that asks for model.OpPromise. The peer counts its own from 1.

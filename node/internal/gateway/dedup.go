@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // While its visit is open (visit.go), a proxy makes each call count once:

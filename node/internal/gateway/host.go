@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // reachHost reports whether the proxy is attached to the actor's job, and attaches if it is time for a try. If

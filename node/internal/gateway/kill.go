@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Kill kills an actor of any job, and waits until its owner has taken that in. The request is a

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestARefIsRenamedWhereverTheChunksEnd(t *testing.T) {

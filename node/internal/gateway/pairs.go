@@ -1,6 +1,6 @@
 package gateway
 
-import "github.com/raygo/raygo/sdk/ipc"
+import "github.com/raygo/raygo/internal/ipc"
 
 // readable returns what the session's job can read of a value's bytes. A Go program older than 0.5.0 gets only
 // the CBOR of a pair: see ipc.SplitPair.

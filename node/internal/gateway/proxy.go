@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // proxy is the worker of one proxy actor. It stands between two jobs: home is the caller's, and the

@@ -3,8 +3,8 @@ package gateway
 import (
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // results is the state of a call's results, or of a generator's items, on their way back from the

@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Dial returns a connection on which the peer takes a guest of a job. The answer to its Hello may take

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ActorClass returns the class of the constructor that an actor of any job has now.
@@ -21,7 +21,7 @@ func ActorClass(ctx context.Context, dial Dial, actor model.TaskID) (*ipc.Class,
 	return host.classOf(ctx, actor)
 }
 
-// An Upgrade moves an actor of any job to new code: see sdk/ipc/upgrade.go.
+// An Upgrade moves an actor of any job to new code: see internal/ipc/upgrade.go.
 type Upgrade struct {
 	Dial  Dial
 	Actor model.TaskID

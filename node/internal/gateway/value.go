@@ -4,8 +4,8 @@ import (
 	"io"
 	"os"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // value is an object's value with the refs inside it.

@@ -9,8 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // holderOfAKey makes a peer that has admitted itself to the cluster of this user's peers in dir.

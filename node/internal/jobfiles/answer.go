@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/history"
 )
 
 // How long other peers get to answer.

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/raygo/raygo/internal/disk"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // openKey names an Open. A job has two only if its driver is here, and its workers run as a user of their own.

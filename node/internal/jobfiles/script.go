@@ -11,8 +11,8 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

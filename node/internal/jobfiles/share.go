@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A holder offers a folder, and the other peer pulls what it lacks of it. A submitted job's folders get a copy within

@@ -26,14 +26,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/disk"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

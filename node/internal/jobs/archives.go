@@ -11,18 +11,18 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/process/launch"
 )
 
-// sdk/ipc/archive.go says what an archive is. A peer fetches one as soon as it hears of it, and keeps it for as long as
-// it has the job, or until that releases it. The job's owner names its archives to the followers, so they are as safe
-// as the program.
+// internal/ipc/archive.go says what an archive is. A peer fetches one as soon as it hears of it, and keeps it for as
+// long as it has the job, or until that releases it. The job's owner names its archives to the followers, so they are
+// as safe as the program.
 
 const (
 	maxArchives = 1024 // of one job

@@ -1,10 +1,10 @@
 package jobs
 
 import (
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The loop is held for all of this file.

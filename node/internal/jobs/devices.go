@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // NoteDevices turns the lists of devices among a class's variables into the choice that the core obeys. Only those

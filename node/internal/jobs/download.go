@@ -13,12 +13,12 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
 )
 
 const (

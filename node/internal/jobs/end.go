@@ -3,11 +3,11 @@ package jobs
 import (
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // stage is how far a job has come at one peer. Job.end says with which outcome.

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // A job with detached actors stays as their host when its program has ended, and has a log as a detached

@@ -12,15 +12,15 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hostnames"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/process/launch"
+	"github.com/raygo/raygo/internal/process/python"
 	"github.com/raygo/raygo/internal/raytoken"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/python"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Platform is what programs of this peer are built for.

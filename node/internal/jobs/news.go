@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // A detached job's log does not say how its program or the job itself ended. Its owner tells the

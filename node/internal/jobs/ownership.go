@@ -3,10 +3,10 @@ package jobs
 import (
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Took makes another peer's job one of this peer's. The loop is held.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // A task that prints faster than its driver reads has to wait. If the driver is stuck, tasks go on:

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Belongs returns the event that tells the core the job's user, its priority and its driver's devices.

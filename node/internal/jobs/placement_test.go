@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func TestPeersAreRankedForAScript(t *testing.T) {

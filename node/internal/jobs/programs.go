@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
-	"github.com/raygo/raygo/node/launch"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/objects"
 )
 

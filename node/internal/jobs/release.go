@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // Only a job's program knows whether it will name an archive again, so one stays until the program releases it. Serve

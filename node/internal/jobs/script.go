@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A submitted job is a detached job whose program runs as one of its tasks, the script. The core treats

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/internal/network/member"
 )
 
 // The secrets among a driver's environment variables are not in JobInfo.Env, which every executor and follower gets.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // A power cut can take the end of a job's log. Only the next owner notices that it may have. It tells its followers,

@@ -3,9 +3,9 @@ package jobs
 import (
 	"strings"
 
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // maxLogin bounds what a row shows of a login, which is another member's text.

@@ -28,21 +28,21 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raygo/raygo/internal/disk"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
-	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/node/internal/fetch"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/programs"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/programs"
-	"github.com/raygo/raygo/node/tracing"
+	"github.com/raygo/raygo/node/internal/tracing"
 	"github.com/raygo/raygo/objects"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config is what a Table works with.

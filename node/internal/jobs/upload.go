@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // showUploadEvery is the time between two lines about an upload. A shorter upload is not mentioned.

@@ -9,18 +9,18 @@ import (
 	"maps"
 	"time"
 
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/internal/replica"
+	"github.com/raygo/raygo/node/internal/fetch"
+	"github.com/raygo/raygo/node/internal/joblog"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/programs"
 	"github.com/raygo/raygo/node/internal/saved"
-	"github.com/raygo/raygo/node/joblog"
-	"github.com/raygo/raygo/node/programs"
-	"github.com/raygo/raygo/node/wire"
-	jobstate "github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/sched"
 )
 
 // Config is what a Store works with.
@@ -124,9 +124,9 @@ func knownRules(first []byte) error {
 	if err := wire.Decoded(first, &r); err != nil || r.Snapshot == nil {
 		return err
 	}
-	if rules := jobstate.RulesOf(r.Snapshot.State); rules > jobstate.Rules {
+	if rules := sched.RulesOf(r.Snapshot.State); rules > sched.Rules {
 		return fmt.Errorf("%w: it needs version %d of the rules for job logs, and this release has %d; "+
-			"it is left as it is: run the newer release", format.ErrNewer, rules, jobstate.Rules)
+			"it is left as it is: run the newer release", format.ErrNewer, rules, sched.Rules)
 	}
 	return nil
 }

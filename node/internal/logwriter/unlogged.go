@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // A peer also saves medium values of jobs whose log it does not have. The job's owner deletes them. If the job ends

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/node/internal/disk"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/internal/disk"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/internal/replica"
 )
 
 // settleAfter is how long a log must go without a write before its last writes are synced.

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Config is what a Loop works with.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/raygo/raygo/internal/transcript"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/transcript"
 )
 
 // maxRecord bounds the file of Config.Record.

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/memo"
+	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // minSweep is the number of calls from which Attempts looks for those that have ended elsewhere.

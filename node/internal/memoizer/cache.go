@@ -12,18 +12,18 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/fetch"
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
+	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Config is what a Cache works with.

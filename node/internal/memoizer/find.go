@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/fetch"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/fetch"
+	"github.com/raygo/raygo/node/internal/memo"
 )
 
 // shunFor is how long a peer is not asked after it has failed to answer. Otherwise a frozen peer would delay every

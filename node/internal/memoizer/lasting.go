@@ -6,12 +6,12 @@ import (
 	"errors"
 	"path/filepath"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/node/internal/memo"
 )
 
 // A memoized call with a version is called lasting here, because its result outlasts the peers.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 const (

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/memo"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/node/internal/memo"
 )
 
 const (

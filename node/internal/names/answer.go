@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/wire"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/sched"
 )
 

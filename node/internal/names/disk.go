@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/internal/replica"
+	"github.com/raygo/raygo/node/internal/joblog"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/joblog"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
 )
 
 // The directory has two files in the layout of a job's log, under these IDs. The first record of each begins

@@ -7,10 +7,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/format"
-	"github.com/raygo/raygo/node/internal/disk"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/replica"
 )
 
 func reopen(path string) (*files, *msg.DirectoryStart) {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/wire"
 )
 
 // End kills or restarts an actor of another job of the same user, or removes its placement group. A client that

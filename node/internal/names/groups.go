@@ -8,9 +8,9 @@ import (
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // A group without a name is not in the directory. Its ID says which job has it, and that job's owner is asked.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // The loop is held for all of this file, except for ownerOf and Keepers.

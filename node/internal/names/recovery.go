@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Recover tells the directory that a person has declared the unreachable peers gone for good. It

@@ -13,13 +13,13 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // maxValueCalls bounds this peer's requests about values that are under way, so that the largest values fit the

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 const (

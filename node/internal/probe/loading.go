@@ -1,6 +1,6 @@
 package probe
 
-import "github.com/raygo/raygo/sdk/ipc"
+import "github.com/raygo/raygo/internal/ipc"
 
 // TellsLoading notes that the worker's Hello has that field.
 func (w *Worker) TellsLoading() { w.mayAskLoading.Store(true) }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/scrape"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestBuffersAreCounted(t *testing.T) {

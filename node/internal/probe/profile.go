@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // ProfileWait is how long a worker gets to answer after the time of its profile.

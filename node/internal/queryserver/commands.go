@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // command carries out the queries that package inspect does not answer itself, most of which change something.

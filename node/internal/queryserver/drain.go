@@ -3,10 +3,10 @@ package queryserver
 import (
 	"context"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/inspect"
 )
 
 // drain answers ipc.QueryDrain. A command may drain the peer of its own machine, which its user could also

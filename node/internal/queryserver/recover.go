@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/node/internal/inspect"
 )
 
 // giveUp carries out `raygo recover`: it declares peers gone for good, so that what waits for them goes on

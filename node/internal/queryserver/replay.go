@@ -12,12 +12,12 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
+	"github.com/raygo/raygo/node/internal/inspect"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // A replay needs the arguments of an attempt, which the peer that ran it has, and the job's program, which its owner

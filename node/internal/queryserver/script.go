@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 const (

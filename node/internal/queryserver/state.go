@@ -5,16 +5,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/node/inspect"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/node/internal/history"
+	"github.com/raygo/raygo/node/internal/inspect"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/remotes"
+	"github.com/raygo/raygo/node/internal/usage"
 	"github.com/raygo/raygo/node/internal/workers"
-	"github.com/raygo/raygo/node/usage"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // state shows the peer's tables to package inspect: it is an inspect.State.

@@ -3,9 +3,9 @@ package remotes
 import (
 	"fmt"
 
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/link"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Limits on what is queued for a slow peer. The link's own limit is far higher, and reaching it

@@ -3,8 +3,8 @@ package remotes
 import (
 	"slices"
 
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // The arguments of a task can be more than a link may queue, and many tasks can share them. So a heavy Assign is

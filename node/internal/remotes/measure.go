@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
 )
 
 // measureEvery is how often the core is told what was measured of other peers and

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/network/wire"
 )
 
 // Output for another peer is sent once it is so large, or so old.

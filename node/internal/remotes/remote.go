@@ -4,10 +4,10 @@ import (
 	"errors"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/link"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/link"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Remote is a linked peer.

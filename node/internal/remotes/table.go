@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/mesh"
 	"github.com/raygo/raygo/objects"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Config is what a Table works with.

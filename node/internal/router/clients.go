@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/objects/swarm"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/swarm"
 )
 
 // A client may speak only about its own jobs: see member.Caller. This file enforces that.

@@ -7,9 +7,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/history"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/network/member"
+	"github.com/raygo/raygo/internal/network/mesh"
+	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/detached"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logwriter"
@@ -18,11 +23,6 @@ import (
 	"github.com/raygo/raygo/node/internal/names"
 	"github.com/raygo/raygo/node/internal/queryserver"
 	"github.com/raygo/raygo/node/internal/remotes"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/node/mesh"
-	"github.com/raygo/raygo/node/wire"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Handler implements mesh.Handler. The mesh cannot be made without it, and its parts need the mesh. So it is made

@@ -3,7 +3,7 @@ package router
 import (
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Presence reads one row of the core's table of who is there.

@@ -27,9 +27,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/internal/disk"
 	"github.com/raygo/raygo/internal/format"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/disk"
 	"github.com/raygo/raygo/objects"
 )
 

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/node/internal/startup"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Socket is where the programs of this machine connect.

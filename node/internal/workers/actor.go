@@ -3,9 +3,9 @@ package workers
 import (
 	"fmt"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/output"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/node/internal/output"
 )
 
 // maxTitle bounds what stands before each line of an actor's output, in bytes.

@@ -1,9 +1,9 @@
 package workers
 
 import (
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ArchivesInUse implements jobs.Unpacker.

@@ -1,10 +1,10 @@
 package workers
 
 import (
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/conns"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // placeSize is more than a value grows in a frame when it gets its place in the arena.

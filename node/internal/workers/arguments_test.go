@@ -3,8 +3,8 @@ package workers
 import (
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAWorkerThatReadsNoPartsGetsOneFrameWithAFailure(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"runtime"
 
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // buildOf returns the CID of the archive whose executable a worker runs, or "" if it runs the job's program.

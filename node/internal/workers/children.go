@@ -2,8 +2,8 @@ package workers
 
 import (
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/conns"
-	"github.com/raygo/raygo/node/launch"
 )
 
 // childrenOf returns the function that serves the socket of a job.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/process/launch"
 )
 
 // The keys of Message and Stack in an encoded model.Failure.

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // holdJobDir is launch.Spec.JobDir.

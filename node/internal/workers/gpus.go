@@ -3,8 +3,8 @@ package workers
 import (
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // gpuNames are what a worker calls its GPUs. Python's libraries expect numbers, as Ray gives them, so Python gets

@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/raygo/raygo/internal/platform"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/startup"
-	"github.com/raygo/raygo/node/launch"
 )
 
 // Isolation is what a peer's user has asked for, as the fields of node.Config have it.

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // lease says how long a script may run. It lasts for as long as the others wait for a silent peer, because links need
 // time to return after an outage of almost the grace period. The job's owner waits longer still before it starts the
-// script elsewhere: see sched/failover/scripts.go.
+// script elsewhere: see sched/internal/failover/scripts.go.
 type lease struct {
 	// renewed is when renew was last called, or zero before the first call.
 	renewed time.Time

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // runsFor returns the second in which a lease runs out, or 0 if it lasts. The peer is frozen from second 0 to

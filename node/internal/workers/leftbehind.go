@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raygo/raygo/node/python"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/python"
 )
 
 // What errors about missing files and modules say, in Python, Go, C and the shell.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/machine"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/sched"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // topUsers is how many of the largest workers are named when one is killed.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/launch"
+	"github.com/raygo/raygo/internal/process/python"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/startup"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/python"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Pythons are a peer's interpreters, and the packages that it has installed for them.

@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

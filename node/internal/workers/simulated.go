@@ -6,9 +6,9 @@ import (
 	"os"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/launch"
 	"github.com/raygo/raygo/node/internal/gateway"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // process is a worker process, or a goroutine that stands for one. *launch.Process is the real one.

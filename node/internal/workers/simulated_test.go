@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 func TestAWorkerInThePeerIsCutOffBeforeItLearnsThatThePeerStops(t *testing.T) {

@@ -8,17 +8,17 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/devices"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/process/launch"
+	"github.com/raygo/raygo/internal/process/machine"
 	"github.com/raygo/raygo/node/internal/conns"
 	"github.com/raygo/raygo/node/internal/gateway"
 	"github.com/raygo/raygo/node/internal/jobfiles"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/probe"
-	"github.com/raygo/raygo/node/launch"
-	"github.com/raygo/raygo/node/machine"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // worker is a worker process of this peer. It is a conns.Worker.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 const (

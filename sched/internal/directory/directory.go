@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/sched/internal/presence"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // Directory is one peer's part in the directory. It does nothing before a msg.DirectoryStart.

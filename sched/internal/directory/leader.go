@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // leader serves requests for one leadership. It changes the state at once, and answers when that is committed.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // This file keeps track of the peers in reach, and of what each has been told. In a large cluster most links rest,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 const recoverAdvice = "if the missing peers are permanently lost, run 'raygo recover names'"

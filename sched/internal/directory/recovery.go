@@ -3,7 +3,7 @@ package directory
 import (
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Without a majority the directory waits, as a job's log does, for as long as the disk of a missing voter may return.

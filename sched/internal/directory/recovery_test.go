@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func TestTheFollowerOfTwoGoesOnIfItsLeaderIsLostForGood(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Two directories exist if two clusters are joined, or if voters return that were said to be gone for good. They are

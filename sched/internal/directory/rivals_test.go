@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // wronglyRecovered cuts the leader off with a change under way, and has a person give the others up there. It returns

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // maxReceipts bounds the changes of values that are remembered in case their requests come again. The oldest

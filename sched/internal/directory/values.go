@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // The bounds of the directory. A request that would pass one fails. One user may have a quarter of the first three.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sched/failover"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/replica"
+	"github.com/raygo/raygo/sched/internal/failover"
 )
 
 // wantedVoters is how many members package replica gives a log.

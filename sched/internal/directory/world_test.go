@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/replica"
 	"github.com/raygo/raygo/sched/internal/presence"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sched/replica"
 )
 
 // world runs the directories of some machines in virtual time, with links, disks and one job on each.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // fullCluster is the host of a placer among a thousand busy peers, whose links rest after 30 idle seconds.

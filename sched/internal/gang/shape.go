@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // How many shapes a round plans beside the new ones. So it costs the same however many groups wait.

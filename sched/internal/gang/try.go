@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // reserveWait is how long a peer may take to answer Reserve, beyond its wait for short tasks.

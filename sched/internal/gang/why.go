@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Why says in a sentence why a group lacks bundles, and whether it would even if all peers were idle.

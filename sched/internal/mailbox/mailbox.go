@@ -5,8 +5,6 @@
 // arguments until the actor has them: fetching them can fail, and it must not be overtaken then.
 // For medium arguments that round trip would cost more than the call. So such a call begins a pipeline,
 // which its caller's next calls join, and whose order the executor keeps.
-//
-// This package is a part of the peer, and not for programs to import.
 package mailbox
 
 import (

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // MaxRows bounds the rows of peers without a link: a new row first has some forgotten. The mesh bounds

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 func newTable() *Table { return New(&msg.Step{Now: time.Unix(1e9, 0)}, func(string) {}) }

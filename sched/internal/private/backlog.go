@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // This file has what the owner and this peer's executor learn of the private calls that have not ended.

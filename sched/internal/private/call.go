@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 	"github.com/raygo/raygo/sched/internal/ready"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // phase is where a call stands: see the package's comment.

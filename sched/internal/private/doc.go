@@ -76,6 +76,4 @@
 //  5. A route is open only while none of its process's calls through the owner could be overtaken.
 //  6. A task's report leaves only when each of its calls has reached its actor or is published (reports.go).
 //  7. An actor takes direct calls only while it is certain that no later incarnation answers: see [Host.HasLease].
-//
-// This package is a part of the peer, and not for programs to import.
 package private

@@ -5,8 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // A direct call may carry the handles of actors to another peer. The callee's holds then reach the owner in another
@@ -84,7 +83,7 @@ func (p *process) sortedLoans() []loanKey {
 		if a.to != b.to {
 			return slices.Compare(a.to[:], b.to[:])
 		}
-		return job.ByObjectID(a.handle, b.handle)
+		return model.ByObjectID(a.handle, b.handle)
 	})
 }
 

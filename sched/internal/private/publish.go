@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // tickEvery is the period of the table's timer, which runs while there is anything to do. A value is published by the
@@ -261,7 +261,7 @@ func (t *Table) sortedObjects(meets func(*job.Object) bool) (ids []model.ObjectI
 			ids = append(ids, o.ID)
 		}
 	}
-	slices.SortFunc(ids, job.ByObjectID)
+	slices.SortFunc(ids, model.ByObjectID)
 	return ids
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // This file has what a table does about the executor's reports. Each passes BeforeReport, may wait in its worker's gate

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/job"
 )
 
 // These bound what one job keeps private at one peer. At a bound, new calls and puts go through the owner.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
 	"github.com/raygo/raygo/sched/internal/rank"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // The tests of package sched show what tables do together. These are about what one costs, and what its host may do.

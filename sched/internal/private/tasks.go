@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/executor"
+	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/sched/internal/executor"
+	"github.com/raygo/raygo/sched/internal/job"
 	"github.com/raygo/raygo/sched/internal/ready"
-	"github.com/raygo/raygo/sched/job"
-	"github.com/raygo/raygo/sched/msg"
 )
 
 // A nested task stays at its caller's peer if it can start there soon. The others are published, and placed by bids.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // MaxActive is how many entries of one bucket get turns. While they all wait, so do the suspended

@@ -22,7 +22,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Demand is what stands behind an entry. Its methods may call [Queue.Update] for any entry.

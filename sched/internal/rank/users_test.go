@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // rivals are two users of a cluster of two equal machines. Ann holds the other machine, and wants this one too.

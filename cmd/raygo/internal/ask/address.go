@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hostport"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Variable is the environment variable that gives the peer's address when no flag does.

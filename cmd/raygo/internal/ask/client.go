@@ -9,8 +9,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Client is a connection to a peer. It sends one query at a time, and is not safe for concurrent

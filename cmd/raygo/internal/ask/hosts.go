@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/raygo/raygo/internal/hostnames"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Hosts returns the host names of the cluster's peers. It is empty if they all share one host, or if

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Bounds of a Pool.

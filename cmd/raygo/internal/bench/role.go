@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
-	"github.com/raygo/raygo/node/procs"
+	"github.com/raygo/raygo/internal/process/procs"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/p2p"
 )

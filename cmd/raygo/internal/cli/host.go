@@ -9,8 +9,8 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/fleet"
-	"github.com/raygo/raygo/node/procs"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/procs"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

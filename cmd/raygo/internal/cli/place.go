@@ -8,9 +8,9 @@ import (
 	"os"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/cmd/internal/lifetime"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // New returns the command raygo cluster.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestADrainFindsThePeerAndTheSSHHostOfAName(t *testing.T) {

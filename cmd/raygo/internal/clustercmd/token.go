@@ -15,8 +15,8 @@ import (
 	"github.com/raygo/raygo/cmd/internal/lifetime"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 )
 
 // tokenPeers bounds how many peers are picked for a token, and how many addresses of each. A new member needs only one

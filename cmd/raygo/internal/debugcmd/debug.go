@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
-	"github.com/raygo/raygo/sched/transcript"
+	"github.com/raygo/raygo/internal/transcript"
 )
 
 // Debug returns the command raygo debug.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/plaintext"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // metricsWait is how long the peer's HTTP port may take to answer.

@@ -17,8 +17,8 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/internal/hostnames"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Stack returns the command raygo stack.

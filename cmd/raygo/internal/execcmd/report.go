@@ -13,7 +13,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/shell"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // execRow is the result of one command as it appears in JSON and YAML. Text in these formats is

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Limits of a fleet.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/node/procs"
+	"github.com/raygo/raygo/internal/process/procs"
 	"github.com/raygo/raygo/sdk/p2p"
 )
 

@@ -5,8 +5,8 @@ import (
 	"encoding/hex"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // ActorNamed returns the ID of the living actor with the given name, or else of the latest dead

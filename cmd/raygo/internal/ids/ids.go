@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Kind describes one kind of thing that has IDs, such as tasks or jobs.

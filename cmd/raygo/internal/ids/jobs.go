@@ -9,7 +9,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/internal/hostnames"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // ErrNoJobs says that there is no job for a command to default to.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Submitted returns the ID of the job that has a submission ID, or "" if there is none. The directory decides. Lists

@@ -14,8 +14,8 @@ import (
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Cache returns the command raygo cache.

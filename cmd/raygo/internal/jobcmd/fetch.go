@@ -18,8 +18,8 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // fetching holds the flags of raygo fetch.

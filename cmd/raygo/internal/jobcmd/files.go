@@ -20,9 +20,9 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // finder finds folders for raygo files and raygo fetch: in the cluster, if there is one, and on this machine.

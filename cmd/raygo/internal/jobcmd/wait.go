@@ -19,8 +19,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
 	"github.com/raygo/raygo/internal/backoff"
 	"github.com/raygo/raygo/internal/beat"
-	"github.com/raygo/raygo/node/history"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Exit codes of raygo wait that are not the program's. They are those of timeout(1), and of Ctrl-C.
@@ -189,7 +188,7 @@ func (w *jobWatch) await(ctx context.Context, prefix string) (row *ipc.JobRow, e
 		case errors.Is(err, errEndLost) && time.Since(possible) > vanishedWait:
 			return nil, fmt.Errorf("wait for job %s: %w", id, err)
 		case last != nil && time.Since(possible) > vanishedWait:
-			last.State, last.Reason = ipc.JobFailed, history.AllCopiesGone
+			last.State, last.Reason = ipc.JobFailed, ipc.AllCopiesGone
 			return last, nil
 		case err != nil && time.Since(seen) > giveUpAfter:
 			return nil, fmt.Errorf("wait for job %s: %w", id, err)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/internal/show"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // taskFields prints one attempt, with the stack of its panic if it had one.

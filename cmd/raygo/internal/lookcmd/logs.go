@@ -16,7 +16,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
 	"github.com/raygo/raygo/internal/hostnames"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Logs returns the command raygo logs.

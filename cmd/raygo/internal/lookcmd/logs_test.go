@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestLogsOnlyCountTheMachinesThatHaveLeft(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
+	"github.com/raygo/raygo/internal/dashboard"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/dashboard"
 )
 
 // Report returns the command raygo report.

@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/ids"
 	"github.com/raygo/raygo/cmd/raygo/internal/top"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Top returns the command raygo top.

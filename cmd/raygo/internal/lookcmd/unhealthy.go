@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/cmd/internal/show"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // printUnhealthy lists the peers that cannot run some job's tasks and return them to its owner. It shows the newest

@@ -10,9 +10,9 @@ import (
 	"strconv"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/dashboard"
 	"github.com/raygo/raygo/internal/door"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/dashboard"
 )
 
 // Server serves a cluster's dashboard on loopback.

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/raygo/raygo/internal/bundle"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // process is a worker of the program, started as a peer starts one.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/raygo/raygo/node/python"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/process/python"
 )
 
 // pythonWorker returns the worker command for a program with Python code. The worker runs the

@@ -12,9 +12,9 @@ import (
 	"io"
 	"os"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // ErrFailed is returned when the call ended with a failure, which has been

@@ -14,10 +14,10 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/platform"
 	sdk "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // The functions that are run again; this test binary is their program.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Kept has the folders of one job, or of all.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/raygo/raygo/cmd/internal/flagtext"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // addFlags defines the flags of raygo submit.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/raygo/raygo/internal/bundle"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Up to these bounds a folder is the argument of the program's task, so the job's log has it at once. A larger one is

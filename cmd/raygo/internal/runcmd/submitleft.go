@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // maxLeft is how many paths are recorded for one rule.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // settleUnsafe decides about a job that has begun, but did not get its copies. why is how the wait for them ended.

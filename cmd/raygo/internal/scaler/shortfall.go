@@ -3,8 +3,8 @@ package scaler
 import (
 	"maps"
 
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 // Shortfall returns the part of a program's request for capacity that the live peers could not hold

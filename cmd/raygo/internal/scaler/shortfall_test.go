@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 func TestARequestCountsAllThatMachinesHave(t *testing.T) {

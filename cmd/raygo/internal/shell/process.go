@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/platform"
-	"github.com/raygo/raygo/node/launch/cell"
+	"github.com/raygo/raygo/internal/process/launch/cell"
 )
 
 // endGrace is how long a command may take to exit after SIGTERM. It is also how long its background

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/raygo/raygo/internal/ipc"
 	raygo "github.com/raygo/raygo/sdk"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // runTask is the remote function that runs one command in a worker, which is this same binary.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // Snapshot is what the cluster does at one moment.

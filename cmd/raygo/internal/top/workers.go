@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/cmd/internal/show"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // workersShare says that one in so many lines of a terminal show workers.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // dialHosts has the peer of this machine dial the SSH hosts that run, but stay outside the cluster. They cannot dial a

@@ -11,8 +11,8 @@ import (
 
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/results"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/jobdir"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // shelfName is the directory in which the peer of this machine keeps the files of jobs.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // Repeating raygo up with other SSH hosts replaces the scaler by one that has the new list. A host keeps its pool until

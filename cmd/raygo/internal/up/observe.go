@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
-	"github.com/raygo/raygo/sched/msg"
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/msg"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/internal/beat"
+	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 // machineLabel is the label by which a peer says which machine it is.

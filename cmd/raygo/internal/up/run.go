@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/internal/network/member"
 )
 
 const (

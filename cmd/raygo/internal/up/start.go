@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
 	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
-	"github.com/raygo/raygo/node/member"
+	"github.com/raygo/raygo/internal/network/member"
 )
 
 // Run starts the cluster, or takes over one that Resumable returns, and scales it. When ctx ends, it ends

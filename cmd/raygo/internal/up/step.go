@@ -14,10 +14,10 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
 	"github.com/raygo/raygo/internal/atomicfile"
+	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
-	"github.com/raygo/raygo/node/member"
-	"github.com/raygo/raygo/sdk/ipc"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/raygo/raygo/sdk/ipc"
+	"github.com/raygo/raygo/internal/ipc"
 )
 
 // runsOnce reports whether this process has merely inherited the variables of a step's first task,

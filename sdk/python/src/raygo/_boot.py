@@ -1,6 +1,6 @@
 """The script that a peer starts to get a worker: ``python _boot.py START.json``, or a template of workers.
 
-It sets sys.path as the peer says (node/python/environment.go) and loads the driver's own raygo, so the
+It sets sys.path as the peer says (internal/process/python/environment.go) and loads the driver's own raygo, so the
 interpreter needs no package at all.
 """
 
@@ -41,7 +41,7 @@ def main() -> None:
         from raygo._env import _urls
 
         _urls.enter(start)
-    if sys.orig_argv[-1] == "download":  # see node/python/download.go
+    if sys.orig_argv[-1] == "download":  # see internal/process/python/download.go
         return
     sys.path[:] = interpreters
     _imports.set_up(start)

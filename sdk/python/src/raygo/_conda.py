@@ -1,7 +1,7 @@
 """The script that a peer runs to set up a conda environment: ``python -I _conda.py START.json DIR``.
 
 It finds or makes the environment. Then it writes DIR/python, which activates the environment and
-starts its Python. See node/python/conda.go. What it says when it fails becomes the task's error.
+starts its Python. See internal/process/python/conda.go. What it says when it fails becomes the task's error.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""Submits a script or a command for `raygo submit`, which sets the variables of sdk/ipc/script.go.
+"""Submits a script or a command for `raygo submit`, which sets the variables of internal/ipc/script.go.
 
 usage: python -m raygo._submit RUNTIME_ENV SCRIPT|COMMAND [ARGUMENT...]
 
@@ -34,7 +34,7 @@ from raygo.job_submission._directory import Submissions
 from raygo.remote_function import remote
 from raygo.util.state.common import SUBMISSION_ID
 
-_SCRIPT_NAME = "raygo.script"  # ScriptName of sdk/ipc
+_SCRIPT_NAME = "raygo.script"  # ScriptName of internal/ipc
 _RESTARTS, _METADATA, _ANY_COMMAND = 1, 5, 12  # and fields of its Script
 
 

@@ -20,7 +20,7 @@ HEAD = "node:__internal_head__"  # stands for the peer that owns the job
 IMPLICIT = "node:__internal_implicit_resource_"  # every peer has one of each resource whose name begins so
 PLACES = ("node:", "accelerator_type:")  # the prefixes of the pseudo-resources
 
-# A peer answers with CBOR maps, whose keys are the field numbers of Go's structs in sdk/ipc. A parameter
+# A peer answers with CBOR maps, whose keys are the field numbers of Go's structs in internal/ipc. A parameter
 # named `which` is _TOTAL or _FREE: it chooses between all of a peer's resources and the unused ones.
 NodeRow = dict[int, Any]
 _ID, _ALIVE, _STATE, _ADDRESSES, _TOTAL, _FREE, _LABELS, _STORE, _HOSTNAME = 1, 2, 3, 4, 5, 6, 7, 14, 16

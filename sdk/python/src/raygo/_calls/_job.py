@@ -14,7 +14,7 @@ from raygo.exceptions import RayError
 VARIABLE = "RAYGO_PYTHON_JOB"
 _NAMESPACE = "RAYGO_NAMESPACE"  # for the peer, which tells Go workers and later drivers
 _MORE = 7  # of a FolderAnswer
-_FOLDERS, _OP, _JOB, _TEXT = 31, 1, 2, 1  # fields of Query, FolderAsk and FolderAnswer of sdk/ipc
+_FOLDERS, _OP, _JOB, _TEXT = 31, 1, 2, 1  # fields of Query, FolderAsk and FolderAnswer of internal/ipc
 
 after_init: list[Callable[[], object]] = []  # Tune stores with these what was registered before there was a job
 # These are called while a session still works, before `shutdown` ends it or its worker leaves. None may raise.

@@ -1,4 +1,4 @@
-"""Describes the calls of a function with `memoize="VERSION"` to the peer: see MemoClass and MemoCall of sdk/ipc."""
+"""Describes the calls of a function with `memoize="VERSION"` to the peer: see ipc.MemoClass and ipc.MemoCall."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keeps the series that this process records, and sends them to its peer: Sample of sdk/ipc."""
+"""Keeps the series that this process records, and sends them to its peer: Sample of internal/ipc."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The trace that a call belongs to: SpanContext of sdk/ipc/trace.go."""
+"""The trace that a call belongs to: SpanContext of internal/ipc/trace.go."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Moves an actor with checkpoints to a class of this program. sdk/ipc/upgrade.go has the protocol."""
+"""Moves an actor with checkpoints to a class of this program. internal/ipc/upgrade.go has the protocol."""
 
 from __future__ import annotations
 

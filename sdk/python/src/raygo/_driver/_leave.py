@@ -10,7 +10,7 @@ from raygo._calls import _job
 from raygo._objects._session import Session
 from raygo.exceptions import NodeDiedError, ObjectLostError, RayError
 
-_SAFE, _TEXT = 1, 2  # Safety of sdk/ipc
+_SAFE, _TEXT = 1, 2  # Safety of internal/ipc
 _CONFIRM = 10.0  # seconds that the job's log gets to take the last calls
 _NOTE = 3.0  # seconds that the peers get to say where files are
 _QUIET = 5.0  # seconds of waiting after which the user is told why

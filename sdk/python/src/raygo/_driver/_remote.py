@@ -16,7 +16,7 @@ from raygo._protocol import _connection, _hello, _queries
 # The socket of a peer in the cluster, and that peer if it had to be started.
 Entrance = tuple[str, _peer.PrivatePeer | None]
 
-_ROWS = 1  # Rows of sdk/ipc
+_ROWS = 1  # Rows of internal/ipc
 
 _lasting: dict[str, Entrance] = {}
 

@@ -17,7 +17,7 @@ ADDRESSES = (
     "'auto', 'local', unix:///path/to/socket, ray://host, a raygo peer's host:port "
     "and a multiaddr such as /ip4/192.0.2.1/tcp/4001/p2p/12D3..."
 )
-_COMMAND = 4  # Script of sdk/ipc
+_COMMAND = 4  # Script of internal/ipc
 _HOST_PORT = re.compile(r"([\w.-]+|\[[\da-fA-F:.]+\]):(?!6379$)\d+")  # 6379 is the port of Ray's head node
 
 
@@ -55,7 +55,7 @@ class Settings(NamedTuple):
     detached: bool
     # The ID of the detached job to go on with. It is empty for a new job.
     attach: str
-    script: dict[int, Any] | None = None  # that this driver submits: Script of sdk/ipc
+    script: dict[int, Any] | None = None  # that this driver submits: Script of internal/ipc
     actor_lifetime: str = "non_detached"
     unnamed_work: bool = False  # raygo has chosen the working_dir, and not the user
 

@@ -14,7 +14,7 @@ from raygo._env import _late
 from raygo._objects import _logs
 from raygo._protocol import _cbor
 
-_INVENTORY = 70  # Log of sdk/ipc
+_INVENTORY = 70  # Log of internal/ipc
 
 
 class Terminal:

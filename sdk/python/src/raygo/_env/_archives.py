@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import IO, Literal, NamedTuple, cast
 
-# node/python has the same bounds for a bundle.
+# internal/process/python has the same bounds for a bundle.
 MAX_BYTES = 1 << 30
 MAX_FILES = 100_000
 # Ray's clients give this prefix to a folder that they have packed. Such an archive has no folder around its content.

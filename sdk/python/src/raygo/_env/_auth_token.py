@@ -16,7 +16,7 @@ from pathlib import Path
 VARIABLE = "RAY_AUTH_TOKEN"
 PATH_VARIABLE = "RAY_AUTH_TOKEN_PATH"
 
-# Whoever dials a peer learns enough to try tokens at leisure. node/member has the same bounds.
+# Whoever dials a peer learns enough to try tokens at leisure. internal/network/member has the same bounds.
 _SHORTEST = 32
 _LONGEST = 4096
 _ADVICE = "Remove it, and make one with `ray get-auth-token --generate`"

@@ -1,4 +1,4 @@
-"""Writes a bundle: the zip file in which a program travels. sdk/ipc/python.go has its layout.
+"""Writes a bundle: the zip file in which a program travels. internal/ipc/python.go has its layout.
 
 Equal files make equal bytes, so a peer that has a bundle does not fetch it again.
 

@@ -1,4 +1,4 @@
-"""Describes this process's Python environment, for peers to reproduce: CallersPython of sdk/ipc/python.go.
+"""Describes this process's Python environment, for peers to reproduce: CallersPython of internal/ipc/python.go.
 
 It goes by what is installed, and not by a lock file. So extras, groups, `--with` and a script's own list all count.
 """

@@ -6,7 +6,7 @@ import contextlib
 import os
 import sys
 
-JOB_DIR = "RAYGO_JOB_DIR"  # JobDirVariable of sdk/ipc
+JOB_DIR = "RAYGO_JOB_DIR"  # JobDirVariable of internal/ipc
 _LIST = "tmp/.raygo-given"
 _COARSEST_CLOCK = 3 * 10**9  # nanoseconds; more than the step of any file system's times
 

@@ -71,7 +71,7 @@ def _is_library(entry: str) -> bool:
 
 
 def set_up(start: Mapping[str, Any]) -> None:
-    """Arrange sys.path for the `start` of node/python/job.go."""
+    """Arrange sys.path for the `start` of internal/process/python/job.go."""
     *drivers, own = start["path"]
     bundle = os.path.dirname(own)
     _state.layers = layers_of(start)

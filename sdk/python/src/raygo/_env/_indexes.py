@@ -1,6 +1,6 @@
 """Says which index each package of a uv project or script comes from. uv knows that; its settings add the logins.
 
-A requirements file cannot say it, so it goes into comments, which node/python/install.py reads:
+A requirements file cannot say it, so it goes into comments, which internal/process/python/install.py reads:
 
     --extra-index-url https://example.com/simple # raygo:index=2&name=vendor&explicit=1
     tensors==1.0 # raygo:from=2&own-build=1

@@ -23,7 +23,7 @@ from raygo._env._drift import Drift
 if TYPE_CHECKING:
     from raygo._env._own import Source
 
-_ARCHIVES = "RAYGO_ARCHIVES"  # ArchivesVariable of sdk/ipc
+_ARCHIVES = "RAYGO_ARCHIVES"  # ArchivesVariable of internal/ipc
 
 
 class Watch:

@@ -1,4 +1,4 @@
-"""Remembers what rules have kept out of a bundle, so that peers can explain errors: LeftBehind of sdk/ipc."""
+"""Remembers what rules have kept out of a bundle, so that peers can explain errors: LeftBehind of internal/ipc."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ import os
 import sys
 from typing import NamedTuple
 
-SOCKET = "RAYGO_JOB_SOCKET"  # JobSocketVariable of sdk/ipc
+SOCKET = "RAYGO_JOB_SOCKET"  # JobSocketVariable of internal/ipc
 VARIABLE = "RAYGO_PARENT_WORKER"  # a Worker in JSON
 
 

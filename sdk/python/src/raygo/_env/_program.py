@@ -1,4 +1,4 @@
-"""What a driver tells its peer of its program: Python of sdk/ipc/python.go, and the bundle."""
+"""What a driver tells its peer of its program: Python of internal/ipc/python.go, and the bundle."""
 
 from __future__ import annotations
 

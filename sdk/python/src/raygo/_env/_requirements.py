@@ -55,7 +55,7 @@ def with_included(lines: list[str], folder: str) -> tuple[list[str], list[str]]:
 
     add(lines, folder, requirements, 0)
     if constraints:
-        requirements.append("-c raygo-constraints.txt")  # see Packages in sdk/ipc/python.go
+        requirements.append("-c raygo-constraints.txt")  # see Packages in internal/ipc/python.go
     return requirements, constraints
 
 

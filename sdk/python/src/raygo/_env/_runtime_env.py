@@ -1,4 +1,4 @@
-"""Turns a runtime_env into what a peer reads: PythonEnv of sdk/ipc/python.go.
+"""Turns a runtime_env into what a peer reads: PythonEnv of internal/ipc/python.go.
 
 A task inherits from who calls it. Variables are merged; every other field is replaced.
 """

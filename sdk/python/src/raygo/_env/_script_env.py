@@ -16,7 +16,7 @@ from typing import Any, TypedDict
 from raygo._env import _imports, _late, _parent, _runtime_env, _search, _venv
 from raygo._objects._session import Session
 
-# The first three are those of sdk/ipc/script.go.
+# The first three are those of internal/ipc/script.go.
 WORKER, SOCKET, TASK = "RAYGO_SCRIPT", "RAYGO_SCRIPT_SOCKET", "RAYGO_SCRIPT_TASK"
 SETUP = "RAYGO_SCRIPT_SETUP"  # names a file with a Setup in JSON
 _WORK = "RAY_RUNTIME_ENV_CREATE_WORKING_DIR"

@@ -1,6 +1,6 @@
 """Packs the files that a task needs beside the bundle, and exchanges large ones with the peer.
 
-See sdk/ipc/archive.go.
+See internal/ipc/archive.go.
 """
 
 from __future__ import annotations

@@ -126,7 +126,8 @@ def _unpacked(job: Path, field: str, source: str) -> str:
 
     `source` is its URL, or for a guest's "own" the archive itself.
     """
-    name = "files-" + hashlib.sha256(os.fsencode(field + source)).hexdigest()[:32]  # as in node/python/download.go
+    # The peer builds the same name in internal/process/python/download.go.
+    name = "files-" + hashlib.sha256(os.fsencode(field + source)).hexdigest()[:32]
     folder = job / name / ("work" if field == "working_dir" else "modules")
     with open(job / "tmp" / f".{name}.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

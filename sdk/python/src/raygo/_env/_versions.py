@@ -1,6 +1,6 @@
 """Warns when tasks have another version of a package that the program has imported.
 
-A worker lists its packages in its Hello, and peers pass that on to the driver: Inventory of sdk/ipc. Only the driver
+A worker lists its packages in its Hello, and peers pass that on to the driver: ipc.Inventory. Only the driver
 knows what the program imports, and can warn once for all workers.
 """
 

@@ -22,7 +22,7 @@ _MAX_SCANNED = 100 << 10  # bytes of a pickle
 _UNSTEADY_OPCODES = ("ADDITEMS", "FROZENSET")
 _UNSTEADY_CALLS = ("_make_skeleton_class", "_make_skeleton_enum")
 
-# CachedVariable of sdk/ipc.
+# CachedVariable of internal/ipc.
 VARIABLE = "RAYGO_CACHED"
 # The paths in the values that `encode` has met. Its reader empties this.
 paths: list[str] = []

@@ -425,7 +425,7 @@ class Session(Connection, abc.ABC):
         timeout: float | None = None,
         fields: dict[int, Any] | None = None,
     ) -> Any:
-        """Ask about the cluster's state. The answer's fields have the numbers that sdk/ipc gives them.
+        """Ask about the cluster's state. The answer's fields have the numbers that internal/ipc gives them.
 
         Raises TimeoutError after `timeout` seconds.
         """

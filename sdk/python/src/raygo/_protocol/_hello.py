@@ -1,4 +1,4 @@
-"""The keys of a process's first message to its peer. Hello of sdk/ipc describes each."""
+"""The keys of a process's first message to its peer. Hello of internal/ipc describes each."""
 
 ROLE, PID, PROGRAM, OS, ARCH, JOB_NAME = 1, 2, 3, 4, 5, 6
 LOG_TO_DRIVER, DETACHED, ATTACH = 8, 9, 10

@@ -1,4 +1,4 @@
-"""Keeps what the driver of a detached job has sent, until the job's log has it: see sdk/ipc/longlived.go."""
+"""Keeps what the driver of a detached job has sent, until the job's log has it: see internal/ipc/longlived.go."""
 
 from __future__ import annotations
 

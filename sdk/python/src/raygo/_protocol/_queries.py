@@ -1,4 +1,4 @@
-"""Questions about the cluster's state: Query and Answer of sdk/ipc."""
+"""Questions about the cluster's state: Query and Answer of internal/ipc."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The frames that a process and its peer exchange. The Go package sdk/ipc defines them."""
+"""The frames that a process and its peer exchange. The Go package internal/ipc defines them."""
 
 from __future__ import annotations
 

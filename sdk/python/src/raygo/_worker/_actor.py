@@ -1,6 +1,6 @@
 """The actor in a worker: makes the instance, gives each call to its lane, and ends the process.
 
-sdk/ipc/actor.go has the protocol. The main thread runs the constructor, the default group of a plain or an async
+internal/ipc/actor.go has the protocol. The main thread runs the constructor, the default group of a plain or an async
 actor, and what cleans up.
 """
 

@@ -1,4 +1,4 @@
-"""Saves and restores the instance of an actor with checkpoints. sdk/ipc/checkpoint.go has the protocol."""
+"""Saves and restores the instance of an actor with checkpoints. internal/ipc/checkpoint.go has the protocol."""
 
 from __future__ import annotations
 

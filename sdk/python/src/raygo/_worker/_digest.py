@@ -1,6 +1,6 @@
 """The digest by which a job's owner notices that a generator yields other items when it runs again.
 
-See sdk/ipc/digest.go. A difference fails the task, so the digest leaves out what differs between equal items.
+See internal/ipc/digest.go. A difference fails the task, so the digest leaves out what differs between equal items.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from raygo import _platform
 from raygo._env import _given, _parent, _ray_command, _runtime_env, _script_env
 from raygo._objects import _session
 
-_MARKER = ".raygo-script"  # ScriptMarker of sdk/ipc
+_MARKER = ".raygo-script"  # ScriptMarker of internal/ipc
 _FILE_CLOCK_TICK = 0.02  # seconds; more than the step of the clock by which files get their times
 
 

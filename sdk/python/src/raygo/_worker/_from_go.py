@@ -1,4 +1,4 @@
-"""Calls that Go makes of a Python function. sdk/ipc/python.go says, at FromGo, what the two agree on."""
+"""Calls that Go makes of a Python function. internal/ipc/python.go says, at FromGo, what the two agree on."""
 
 from __future__ import annotations
 

@@ -61,7 +61,7 @@ class Class(Definition):
         # The concurrency group of a method. It is "" for the default group.
         self.group: str = self.options.get(_wire.METHOD, {}).get(_wire.METHOD_GROUP, "")
         self.encode: Callable[[Any], _values.Encoded] = _printable if replay else _values.encode
-        # The MemoClass of sdk/ipc, if the results are cached on disk.
+        # The MemoClass of internal/ipc, if the results are cached on disk.
         self.memo: dict[int, Any] | None = None if replay else definition.get(_wire.CLASS_MEMO)
         # Whether `_check_compared_refs` has seen one of its calls.
         self.checked_refs = False

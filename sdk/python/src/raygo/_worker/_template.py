@@ -1,4 +1,4 @@
-"""The template: a process from which workers are forked. node/launch/template.go has the protocol.
+"""The template: a process from which workers are forked. internal/process/launch/template.go has the protocol.
 
 It has started just as its workers would, with their directory, environment and isolation. It imports none of the user's
 modules, except for `shared_modules`, whose own rules are in `_shared`. Whenever a worker might differ from a new

@@ -1,6 +1,6 @@
 """Decides how far a generator may be ahead of its consumer. sdk/producer.go has the same rule.
 
-To let one with default limits go further, its peer says that items were taken: see sched/executor/streams.go.
+To let one with default limits go further, its peer says that items were taken: see sched/internal/executor/streams.go.
 """
 
 from __future__ import annotations

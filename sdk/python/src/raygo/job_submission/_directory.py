@@ -1,6 +1,6 @@
 """What the cluster's directory keeps of submitted jobs, so that all clients and servers agree.
 
-sdk/ipc/jobrow.go has the form of a submission ID there.
+internal/ipc/jobrow.go has the form of a submission ID there.
 """
 
 from __future__ import annotations

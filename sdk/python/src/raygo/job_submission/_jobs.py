@@ -42,14 +42,14 @@ _ALWAYS_SHOWN = 2000
 _NOTES_ROOM = 7000
 _STOP_SIGNAL = "RAY_JOB_STOP_SIGNAL"
 _STOP_WAIT = "RAY_JOB_STOP_WAIT_TIME_S"
-_MAX_STOP_WAIT = 3600  # MaxStopTimeout of sdk/ipc, in seconds
+_MAX_STOP_WAIT = 3600  # MaxStopTimeout of internal/ipc, in seconds
 # How much of its log a failed job has in its message.
 _LAST_LINES = 10
 _LAST_BYTES = 20_000
 _UNLISTED = 30.0  # seconds that a job may be missing from lists, as it is while it gets a new owner
 _POLL = 0.5
-_BRIEF = 12  # of a Query in sdk/ipc
-_ROWS = 1  # of Rows in sdk/ipc
+_BRIEF = 12  # of a Query in internal/ipc
+_ROWS = 1  # of Rows in internal/ipc
 
 
 class Jobs:

@@ -20,7 +20,7 @@ from raygo.util.state.common import BEFORE_RUNNING, JobState, TaskState
 OF_SERVER = "raygo-api"  # the name of the jobs that the HTTP server has for itself
 
 _MOST = 10_000  # rows in a list
-# Fields of sdk/ipc.
+# Fields of internal/ipc.
 _ROWS, _ASKED, _MISSING = 1, 4, 3  # Rows and Asked
 _ID, _NAME, _TASKS = 1, 2, 9  # JobRow
 _FOLDER_ASK, _FOLDERS, _END, _END_ROW, _ATTEMPT = 31, 2, 18, 1, 2  # Query, FolderAnswer, JobFolder and Manifest

@@ -32,7 +32,7 @@ from raygo.util.state import _source
 
 _HEAD_WAIT = 120.0  # seconds that a worker waits for its head to listen
 _JOIN_WAIT = 30.0  # and then for the token, and to be let in
-_ROWS = 1  # Rows of sdk/ipc
+_ROWS = 1  # Rows of internal/ipc
 _WARNINGS = 2  # Membership
 _TEXT = 1  # Warning
 _OFFERS = ("num_cpus", "num_gpus", "memory", "object_store_memory")  # the peer checks their values

@@ -1,4 +1,4 @@
-"""Confirms a cached result, or describes what a new one depends on. sdk/ipc/memo.go has the protocol."""
+"""Confirms a cached result, or describes what a new one depends on. internal/ipc/memo.go has the protocol."""
 
 from __future__ import annotations
 

@@ -2,5 +2,5 @@
 
 A forked worker is to behave as if it had imported them itself. `_modules` imports them and notices edits, `_server`
 makes the template safe to fork or refuses, `_cleanups` judges exit handlers and temporary files, and `_seeds` renews
-random generators. The peer's part is in node/launch/shared.go.
+random generators. The peer's part is in internal/process/launch/shared.go.
 """

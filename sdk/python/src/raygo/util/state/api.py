@@ -40,7 +40,7 @@ R = TypeVar("R", bound=Row)
 
 _DEAD = "state=DEAD"
 _PAGE = 10_000  # the most rows that a peer gives at a time
-_ROWS, _TOTAL, _TRUNCATED, _PEERS, _NEXT, _FORGOTTEN = range(1, 7)  # of Rows in sdk/ipc/state.go
+_ROWS, _TOTAL, _TRUNCATED, _PEERS, _NEXT, _FORGOTTEN = range(1, 7)  # of Rows in internal/ipc/state.go
 _MISSING = 3  # of Asked
 _NAME, _COUNTS, _TYPE = 1, 2, 3  # of a SummaryGroup
 _MOST = 100_000  # rows of a list that has no pages

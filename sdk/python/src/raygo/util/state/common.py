@@ -38,7 +38,7 @@ Peers = Mapping[str, _cluster.NodeRow]
 
 
 def _key(number: int, convert: Callable[[Any], Any] = lambda value: value, column: str | None = None) -> Any:
-    """Declare a field whose value is `convert` of field `number` of a row in sdk/ipc/state.go.
+    """Declare a field whose value is `convert` of field `number` of a row in internal/ipc/state.go.
 
     `column` is the name by which the peer can filter on it. Without one, filters are applied here.
     """
@@ -89,7 +89,7 @@ class Row:
 
     @classmethod
     def _of(cls: type[_R], raw: dict[int, Any], peers: Peers, head: str = "") -> _R:
-        """Convert a row of sdk/ipc."""
+        """Convert a row of internal/ipc."""
         fields = dataclasses.fields(cls)
         row = cls(**{field.name: field.metadata["convert"](raw.get(field.metadata["key"])) for field in fields})
         row._derive(raw, peers, head)

@@ -1,6 +1,0 @@
-// Package machine owns what a peer knows of the machine it runs on: processors,
-// memory, GPUs and disks, as far as its control group lets it use them, and the
-// doctor's list of what is there and what is missing.
-//
-// This package is a part of the peer, and not for programs to import.
-package machine

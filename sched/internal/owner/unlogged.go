@@ -1,0 +1,62 @@
+package owner
+
+import (
+	"slices"
+
+	"github.com/raygo/raygo/internal/model"
+	"github.com/raygo/raygo/internal/msg"
+)
+
+// An owner sends tasks off without waiting for its log, so the next owner may start one again. A replaceable owner
+// can be deposed in a short outage, which must change no result. So it tells executors to hold a task that must not
+// run twice, until the log has the award.
+
+// maxProceed keeps a msg.Proceed within one frame.
+const maxProceed = 4096
+
+// isReplaceable reports whether the followers would elect another owner as soon as this one is suspect.
+func (o *Owner) isReplaceable() bool { return o.Mode().HasLog() && o.log.IsReplaceable() }
+
+// mustRunOnce reports whether a second attempt that the job does not know of would break a promise.
+func mustRunOnce(opts *model.Options) bool {
+	return opts.MaxRetries == 0 || opts.Actor != nil || opts.MaxConcurrent > 0 || msg.IsScript(opts)
+}
+
+// holdUntilLogged marks an assignment as Unlogged if that is necessary, and has Proceed follow it. Calls of actors
+// need neither, since they leave only after their commit.
+func (t *task) holdUntilLogged(a *msg.Assigned) {
+	o, peer := t.class.o, t.state.At
+	if t.call != nil || !o.isReplaceable() || !mustRunOnce(&t.class.state.Options) {
+		return
+	}
+	a.Unlogged = true
+	logged := award{o: o, peer: peer, Mark: msg.Mark{Task: a.Task, Award: a.Award}}
+	o.log.Later(func() { o.g.logged = append(o.g.logged, logged) })
+}
+
+// award is a placement of a task that the log has committed.
+type award struct {
+	msg.Mark
+	o    *Owner
+	peer string
+}
+
+// proceed lets the executors start the tasks in Owners.logged, with one message for each job and peer.
+func (g *Owners) proceed() {
+	for len(g.logged) > 0 {
+		first := g.logged[0]
+		m := &msg.Proceed{Job: first.Task.Job()}
+		g.logged = slices.DeleteFunc(g.logged, func(a award) bool {
+			joins := a.o == first.o && a.peer == first.peer && len(m.Tasks) < maxProceed
+			if joins {
+				m.Tasks = append(m.Tasks, a.Mark)
+			}
+			return joins
+		})
+		if first.peer == g.cfg.Self {
+			first.o.here.Proceed(m)
+		} else {
+			g.send(first.peer, m)
+		}
+	}
+}
