@@ -7,7 +7,6 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/lockdir"
 	"github.com/raygo/raygo/node/internal/datadir"
-	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/node/internal/memoizer"
 )
 
@@ -82,7 +81,7 @@ func Shelves(dirs ...string) []string { return datadir.Shelves(dirs) }
 // LocalCache lists the results that the user's private peers have cached on this machine, or removes them. The
 // arguments are those of ipc.QueryCache and ipc.QueryClearCache.
 func LocalCache(functions []string, remove bool) ([]ipc.CacheRow, error) {
-	disk := memo.NewDisk(memo.DiskConfig{Path: datadir.UsersCache()})
+	disk := memoizer.NewDisk(memoizer.DiskConfig{Path: datadir.UsersCache()})
 	if remove {
 		return disk.Clear(memoizer.LocalUser, functions)
 	}

@@ -30,7 +30,7 @@
 // start. Those that commands or rigs use too are in the module's own folder internal.
 //
 //	processes    internal/process probe startup
-//	storage      internal/disk programs memo joblog datadir saved eviction
+//	storage      internal/disk programs joblog datadir saved eviction
 //	network      internal/network fetch identity socket
 //	observation  internal/dashboard inspect history archive output timeline usage tracing otlp
 //	             httpport appmetrics accounting

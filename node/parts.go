@@ -28,7 +28,6 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/logwriter"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/node/internal/memoizer"
 	"github.com/raygo/raygo/node/internal/probe"
 	"github.com/raygo/raygo/node/internal/programs"
@@ -231,7 +230,7 @@ func (n *Node) openMemos() {
 	n.memos = memoizer.New(memoizer.Config{
 		Self: &n.self, Mesh: n.mesh, Store: n.store, Loop: n.loop, Jobs: n.jobs, Remotes: n.remotes,
 		Fetcher: n.fetcher, Logger: n.log,
-		Disk: memo.NewDisk(memo.DiskConfig{
+		Disk: memoizer.NewDisk(memoizer.DiskConfig{
 			Path: n.dir.Cache(isTemporary), Limit: c.CacheSize, DiskHigh: cmp.Or(c.DiskHigh, diskHigh) - cacheMargin,
 			OthersHigh: cmp.Or(c.DiskHigh, diskHigh),
 		}),

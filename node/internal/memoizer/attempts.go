@@ -12,7 +12,6 @@ import (
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -130,7 +129,7 @@ func (c *Cache) write(call *lastingCall, note *ipc.MemoNote, out *msg.Outcome) e
 }
 
 // hasAnother reports whether the disk has a different result for the same call and files.
-func (c *Cache) hasAnother(entry memo.Entry, v *memo.Value) bool {
+func (c *Cache) hasAnother(entry Entry, v *Value) bool {
 	old, err := c.Disk.Open(entry)
 	if err != nil {
 		return false
@@ -140,7 +139,7 @@ func (c *Cache) hasAnother(entry memo.Entry, v *memo.Value) bool {
 }
 
 // valueOf describes an inline or a stored value for the disk.
-func (c *Cache) valueOf(value msg.Value) (v memo.Value, err error) {
+func (c *Cache) valueOf(value msg.Value) (v Value, err error) {
 	ctx := c.Loop.Context()
 	v.Format = value.Format
 	if value.Kind == msg.Inline {

@@ -1,6 +1,6 @@
 // Package memoizer answers the core's questions about memoized calls, and shares their results
-// with the followers of a job. Those with a version are cached on disk instead: see lasting.go. Package memo
-// has the keys, the table and the files.
+// with the followers of a job. Those with a version are cached on disk instead: see lasting.go. A [Table] has one
+// job's results in memory, and a [Disk] has those of functions with a version.
 package memoizer
 
 import (
@@ -21,7 +21,6 @@ import (
 	"github.com/raygo/raygo/node/internal/identity"
 	"github.com/raygo/raygo/node/internal/jobs"
 	"github.com/raygo/raygo/node/internal/loop"
-	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/node/internal/remotes"
 	"github.com/raygo/raygo/objects"
 )
@@ -31,7 +30,7 @@ type Config struct {
 	Self    *identity.Peer
 	Mesh    *mesh.Mesh // nil for a peer that works alone
 	Store   *objects.Store
-	Disk    *memo.Disk
+	Disk    *Disk
 	Loop    *loop.Loop
 	Jobs    *jobs.Table
 	Remotes *remotes.Table
@@ -42,7 +41,7 @@ type Config struct {
 // Cache has the results of a peer's memoized calls.
 type Cache struct {
 	Config
-	table *memo.Table // guarded by the loop
+	table *Table // guarded by the loop
 	// states has the jobs that have made lasting calls. The loop guards it.
 	states map[model.JobID]*jobState
 	// loading is a semaphore of maxLoads.
@@ -57,7 +56,7 @@ type Cache struct {
 // New makes an empty cache.
 func New(cfg Config) *Cache {
 	return &Cache{
-		Config: cfg, table: memo.New(), states: map[model.JobID]*jobState{}, loading: semaphore.NewWeighted(maxLoads),
+		Config: cfg, table: NewTable(), states: map[model.JobID]*jobState{}, loading: semaphore.NewWeighted(maxLoads),
 	}
 }
 
@@ -89,7 +88,7 @@ func (c *Cache) Lookup(e *msg.Memo) {
 func (c *Cache) lookUpInMemory(j *jobs.Job, class *ipc.Class, args []ipc.Arg, e *msg.Memo) {
 	answer := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 	c.Loop.Go(func() {
-		call := memo.Call{Job: j.ID, Class: class, Args: args, Values: e.Values}
+		call := Call{Job: j.ID, Class: class, Args: args, Values: e.Values}
 		names, err := c.Fetcher.Names(c.Loop.Context(), e.Sources)
 		if err != nil && c.Loop.Context().Err() == nil {
 			c.Logger.Warn("a memoized call runs, because an argument cannot be compared", "task", e.Task, "err", err)
@@ -151,7 +150,7 @@ func (c *Cache) ShareAll(j *jobs.Job, peer string) {
 		return
 	}
 	var rest []wire.Memo
-	c.table.Of(j.ID, func(task model.TaskID, key memo.Key, v msg.Value) {
+	c.table.Of(j.ID, func(task model.TaskID, key Key, v msg.Value) {
 		rest = append(rest, wire.Memo{Task: task, Key: key, Value: v})
 	})
 	send := func() { // as many as the link has room for

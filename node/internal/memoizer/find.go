@@ -15,7 +15,6 @@ import (
 	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/fetch"
-	"github.com/raygo/raygo/node/internal/memo"
 )
 
 // shunFor is how long a peer is not asked after it has failed to answer. Otherwise a frozen peer would delay every
@@ -58,7 +57,7 @@ type search struct {
 	// shunned says when each peer has last failed to answer. Only that goroutine uses it.
 	shunned map[string]time.Time
 	// stored has lookup.stored for up to maxWarned functions. Only that goroutine uses it.
-	stored map[memo.Function][]wire.CacheFunction
+	stored map[Function][]wire.CacheFunction
 }
 
 // lookUpLasting begins the search for a result. The loop is held.
@@ -120,7 +119,7 @@ func (c *Cache) nextBatch(s *search) []*lookup {
 }
 
 // isNew reports whether the peers have yet to be asked to describe a function.
-func (s *search) isNew(f memo.Function) bool {
+func (s *search) isNew(f Function) bool {
 	_, isKnown := s.stored[f]
 	return !isKnown && len(s.stored) < maxWarned
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/memo"
 )
 
 // A memoized call with a version is called lasting here, because its result outlasts the peers.
@@ -27,7 +26,7 @@ import (
 // lastingCall is a memoized call with a version.
 type lastingCall struct {
 	job       *jobs.Job
-	function  memo.Function
+	function  Function
 	described ipc.MemoCall
 	class     *ipc.MemoClass
 	// args are the function's own arguments, and values those of the refs among them.
@@ -59,7 +58,7 @@ func lastingCallOf(j *jobs.Job, class *ipc.Class, args ipc.Args, values []msg.Re
 	args.List = own
 	return &lastingCall{
 		job: j, described: described, class: class.Memo, args: args, values: values,
-		function: memo.NewFunction(class.Function, class.Memo.Version, source),
+		function: NewFunction(class.Function, class.Memo.Version, source),
 	}, nil
 }
 
@@ -70,7 +69,7 @@ var (
 )
 
 // key computes the name of the call's result. That may take long for stored arguments.
-func (l *lastingCall) key(ctx context.Context, store memo.Namer) (wire.CacheKey, error) {
+func (l *lastingCall) key(ctx context.Context, store Namer) (wire.CacheKey, error) {
 	args := []ipc.Arg{{Kind: ipc.ArgGather, Refs: l.described.Refs}}
 	if l.described.Whole {
 		if len(l.args.Nested) > 0 {
@@ -78,7 +77,7 @@ func (l *lastingCall) key(ctx context.Context, store memo.Namer) (wire.CacheKey,
 		}
 		args = l.args.List
 	}
-	call := memo.Call{Class: &ipc.Class{Code: l.described.Digest[:]}, Args: args, Values: l.values}
+	call := Call{Class: &ipc.Class{Code: l.described.Digest[:]}, Args: args, Values: l.values}
 	if !l.class.Declared {
 		call.Job = l.job.ID
 	}
@@ -102,6 +101,6 @@ func (c *Cache) onDisk(user string) string {
 	return user + " in cluster " + m.ClusterID()
 }
 
-func (c *Cache) entryOf(user string, key wire.CacheKey) memo.Entry {
-	return memo.Entry{User: c.onDisk(user), Function: key.Function, Call: key.Call}
+func (c *Cache) entryOf(user string, key wire.CacheKey) Entry {
+	return Entry{User: c.onDisk(user), Function: key.Function, Call: key.Call}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/network/mesh"
 	"github.com/raygo/raygo/internal/network/wire"
-	"github.com/raygo/raygo/node/internal/memo"
 	"github.com/raygo/raygo/objects"
 )
 
@@ -95,8 +94,8 @@ func (c *Cache) loadHere(ctx context.Context, user string, load *wire.CacheLoad)
 }
 
 // open opens the result that a lookup has found.
-func (c *Cache) open(user string, key wire.CacheKey, cid string) (*memo.Result, error) {
-	r, err := unlessHung(c, func(func()) (*memo.Result, error) { return c.Disk.Open(c.entryOf(user, key)) })
+func (c *Cache) open(user string, key wire.CacheKey, cid string) (*Result, error) {
+	r, err := unlessHung(c, func(func()) (*Result, error) { return c.Disk.Open(c.entryOf(user, key)) })
 	if err == nil && r.Manifest.CID().String() != cid {
 		r.Close()
 		return nil, fmt.Errorf("the cached result %s was replaced", cid)
@@ -105,7 +104,7 @@ func (c *Cache) open(user string, key wire.CacheKey, cid string) (*memo.Result, 
 }
 
 // store makes a task's result of a cached one.
-func (c *Cache) store(ctx context.Context, task model.TaskID, r *memo.Result) error {
+func (c *Cache) store(ctx context.Context, task model.TaskID, r *Result) error {
 	draft, size := c.Store.Draft(task.Job()), r.Manifest.Size
 	if _, err := c.Store.Alloc(ctx, draft, size); err != nil {
 		return err

@@ -12,7 +12,6 @@ import (
 	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/scrape"
 	"github.com/raygo/raygo/node/internal/jobs"
-	"github.com/raygo/raygo/node/internal/memo"
 )
 
 const (
@@ -58,7 +57,7 @@ func (c *Cache) stateOf(j *jobs.Job) *jobState {
 	s := c.states[j.ID]
 	if s == nil {
 		s = &jobState{warned: map[warning]bool{}}
-		s.search = search{shunned: map[string]time.Time{}, stored: map[memo.Function][]wire.CacheFunction{}}
+		s.search = search{shunned: map[string]time.Time{}, stored: map[Function][]wire.CacheFunction{}}
 		c.states[j.ID] = s
 	}
 	return s

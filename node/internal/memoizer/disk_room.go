@@ -1,4 +1,4 @@
-package memo
+package memoizer
 
 import (
 	"cmp"
@@ -25,10 +25,10 @@ import (
 
 const (
 	usageName = "usage"
-	// pageSize is the unit in which file systems usually give room.
-	pageSize = 4 << 10
+	// blockSize is the unit in which file systems usually give room.
+	blockSize = 4 << 10
 	// folderSize is the room for an empty folder and its description.
-	folderSize = 2 * pageSize
+	folderSize = 2 * blockSize
 	// creditShare says that a process adds 1/256 of the limit to the count at a time.
 	creditShare = 256
 	// spareShare says that an eviction frees 1/8 of the limit, so that the next one is far off.
@@ -37,7 +37,7 @@ const (
 	lockWait = 30 * time.Second
 )
 
-func onDisk(size int64) int64 { return (size + pageSize - 1) / pageSize * pageSize }
+func onDisk(size int64) int64 { return (size + blockSize - 1) / blockSize * blockSize }
 
 // reserve makes room for size bytes, or says why there is none.
 func (d *Disk) reserve(size int64) error {
@@ -74,7 +74,7 @@ func (d *Disk) addToUsage(more int64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	text, err := io.ReadAll(io.LimitReader(file, pageSize))
+	text, err := io.ReadAll(io.LimitReader(file, blockSize))
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,4 @@
-// Package memo owns the results of pure functions, kept by what they were computed from. A Table has them in
-// memory for one job each, and a Disk has those of functions with a version.
-package memo
+package memoizer
 
 import (
 	"container/list"
@@ -57,8 +55,8 @@ type entry struct {
 	value msg.Value
 }
 
-// New returns an empty table.
-func New() *Table {
+// NewTable returns an empty table.
+func NewTable() *Table {
 	return &Table{byKey: map[scoped]*list.Element{}, recent: list.New(), asked: map[model.TaskID]question{}}
 }
 

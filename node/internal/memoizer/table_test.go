@@ -1,4 +1,4 @@
-package memo
+package memoizer
 
 import (
 	"context"
@@ -97,7 +97,7 @@ func TestMemoKeys(t *testing.T) {
 }
 
 func TestMemosAreBounded(t *testing.T) {
-	m := New()
+	m := NewTable()
 	job := model.NewJobID()
 	ask := func(i int, k byte) msg.Value {
 		return m.Find(model.NewTaskID(job, 1, uint32(i)), Key{k, byte(i), byte(i >> 8)}, nil)
@@ -130,7 +130,7 @@ func TestMemosAreBounded(t *testing.T) {
 
 func TestWaitingCallsPushOutNoOther(t *testing.T) {
 	const count = 5 * maxMemos
-	m, job := New(), model.NewJobID()
+	m, job := NewTable(), model.NewJobID()
 	task := func(i int) model.TaskID { return model.NewTaskID(job, 1, uint32(i)) }
 	key := func(i int) Key { return Key{byte(i), byte(i >> 8)} }
 	for i := range count {
@@ -146,7 +146,7 @@ func TestWaitingCallsPushOutNoOther(t *testing.T) {
 }
 
 func TestAResultHoldsForOneJob(t *testing.T) {
-	m, job, key := New(), model.NewJobID(), Key{1}
+	m, job, key := NewTable(), model.NewJobID(), Key{1}
 	value := msg.Value{Kind: msg.Inline, Bytes: []byte("x")}
 	running := model.NewTaskID(job, 1, 1)
 	m.Learn(running, key, msg.Value{})

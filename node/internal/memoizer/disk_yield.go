@@ -1,4 +1,4 @@
-package memo
+package memoizer
 
 import (
 	"errors"
@@ -39,7 +39,7 @@ func (s space) excess(size int64, share float64) int64 {
 	if s.total == 0 {
 		return 0
 	}
-	return int64(max(0, s.used+float64(size)-share*s.total, (s.files-share*s.maxFiles)*pageSize))
+	return int64(max(0, s.used+float64(size)-share*s.total, (s.files-share*s.maxFiles)*blockSize))
 }
 
 func (d *Disk) spare(s space) int64 { return min(int64(spareOfDisk*s.total), d.cfg.Limit/spareShare) }
