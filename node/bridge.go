@@ -11,7 +11,7 @@ import (
 
 	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/network/mesh"
-	"github.com/raygo/raygo/node/internal/archive"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/datadir"
 )
 
@@ -146,7 +146,7 @@ func (n *Node) leaveHistory() {
 	if n.dir.Delegator == "" {
 		return
 	}
-	err := archive.HandOver(datadir.HistoryIn(n.dir.Path), datadir.HistoryIn(n.dir.Delegator))
+	err := history.HandOver(datadir.HistoryIn(n.dir.Path), datadir.HistoryIn(n.dir.Delegator))
 	if err != nil {
 		n.log.Warn("the jobs of this bridge will not be listed", "err", err)
 	}

@@ -32,7 +32,7 @@
 //	processes    internal/process probe startup
 //	storage      internal/disk programs joblog datadir saved eviction
 //	network      internal/network fetch identity socket
-//	observation  internal/dashboard inspect history archive output timeline usage tracing otlp
+//	observation  internal/dashboard inspect history output timeline usage tracing otlp
 //	             httpport appmetrics accounting
 //
 // Package internal/rigs/archtest of this module reads both lists, and holds the imports to them.

@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/transcript"
-	"github.com/raygo/raygo/node/internal/archive"
+	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/datadir"
 	"github.com/raygo/raygo/node/internal/joblog"
 	"github.com/raygo/raygo/node/internal/saved"
@@ -52,6 +52,6 @@ func VersionText(program string) string {
 	fmt.Fprintf(&b, "streams:   %s %s %s %s %s\n",
 		link.ControlProtocol, link.TaskProtocol, link.BulkProtocol, member.Protocol, member.JoinProtocol)
 	fmt.Fprintf(&b, "formats:   job log %d (rules %d), object %d, history %d, hidden %d, recording %d\n",
-		joblog.Version, sched.Rules, saved.Version, archive.Version, datadir.NotesVersion, transcript.Version)
+		joblog.Version, sched.Rules, saved.Version, history.ArchiveVersion, datadir.NotesVersion, transcript.Version)
 	return b.String()
 }

@@ -7,13 +7,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-// model is the slow truth: the state of every page.
-type model struct {
+// pageMap is the slow truth: the state of every page.
+type pageMap struct {
 	page []byte // 'c'old, 'w'arm, 'h'eld
 	held []Extent
 }
 
-func (m *model) mark(e Extent, from, to byte, t *rapid.T) {
+func (m *pageMap) mark(e Extent, from, to byte, t *rapid.T) {
 	for p := e.Offset / pageSize; p < (e.Offset+e.Size)/pageSize; p++ {
 		if m.page[p] != from {
 			t.Fatalf("page %d of %v was %c, not %c", p, e, m.page[p], from)
@@ -23,7 +23,7 @@ func (m *model) mark(e Extent, from, to byte, t *rapid.T) {
 }
 
 // longest is the longest run of pages in a state.
-func (m *model) longest(state byte) uint64 {
+func (m *pageMap) longest(state byte) uint64 {
 	var best, run uint64
 	for _, p := range m.page {
 		run++
@@ -38,7 +38,7 @@ func (m *model) longest(state byte) uint64 {
 func TestRangesNeverOverlap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const pages = 600
-		m := &model{page: make([]byte, pages)}
+		m := &pageMap{page: make([]byte, pages)}
 		for i := range m.page {
 			m.page[i] = 'c'
 		}

@@ -117,8 +117,8 @@ func TestIdle(t *testing.T) {
 func TestAJobKeepsItsLatestWorkersUntilMemoryIsShort(t *testing.T) {
 	s := newSim(t, 2)
 	var used []msg.WorkerID
-	for _, model := range []string{"a", "b", "c"} {
-		task := s.submit(s.define(opts(func(o *model.Options) { o.Env = map[string]string{"MODEL": model} })))
+	for _, name := range []string{"a", "b", "c"} {
+		task := s.submit(s.define(opts(func(o *model.Options) { o.Env = map[string]string{"MODEL": name} })))
 		used = append(used, s.exec(task).Worker)
 		s.ok(task, "v")
 		s.tick(time.Hour)
@@ -132,9 +132,9 @@ func TestAJobKeepsItsLatestWorkersUntilMemoryIsShort(t *testing.T) {
 
 func TestAParkedWorkerLeavesItsGPUToAnother(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.Resources.GPUIDs = []string{"0"} })
-	for _, model := range []string{"a", "b"} {
+	for _, name := range []string{"a", "b"} {
 		task := s.submit(s.define(opts(func(o *model.Options) {
-			o.GPU, o.Env = model.Unit, map[string]string{"MODEL": model}
+			o.GPU, o.Env = model.Unit, map[string]string{"MODEL": name}
 		})))
 		s.tick(time.Hour)
 		s.expect("workers while it runs", len(s.procs), 1)

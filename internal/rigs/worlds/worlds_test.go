@@ -66,8 +66,7 @@ func once(t *testing.T, seed uint64, o world.Options) {
 			keep(seed)
 		}
 		t.Errorf("%v\nrun it with: go test ./internal/rigs/worlds -run 'TestWorlds/seed=%d$' "+
-			"-first %d -worlds 1 -neighbours %d "+
-			"-words ' '", err, seed, seed, o.Neighbours)
+			"-first %d -worlds 1 -neighbours %d -words ' '", err, seed, seed, o.Neighbours)
 	}
 }
 

@@ -8,18 +8,17 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/msg"
-	"github.com/raygo/raygo/node/internal/archive"
 )
 
 // The archive gets a row of an actor or a placement group when that changes, and when it ends. So one
 // that was alive when its peer was killed is there too, and ends with its job when that is loaded.
 
 // writeRows writes the rows of open jobs, those of each job together.
-func (p *Archiver) writeRows(rows *archive.Rows) {
-	byJob := map[string]*archive.Rows{}
-	of := func(job string) *archive.Rows {
+func (p *Archiver) writeRows(rows *Rows) {
+	byJob := map[string]*Rows{}
+	of := func(job string) *Rows {
 		if byJob[job] == nil {
-			byJob[job] = &archive.Rows{}
+			byJob[job] = &Rows{}
 		}
 		return byJob[job]
 	}

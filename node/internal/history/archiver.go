@@ -15,7 +15,6 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/msg"
-	"github.com/raygo/raygo/node/internal/archive"
 )
 
 // The archive keeps the attempts of this peer's jobs, wherever they ran. The book is its queue: one
@@ -38,23 +37,23 @@ type Archiver struct {
 	self    string
 	disk    *disk.Monitor
 	log     *slog.Logger
-	running func() *archive.Running
-	changed func() archive.Rows
+	running func() *Running
+	changed func() Rows
 
-	archive *archive.Files
+	archive *Files
 	missed  prometheus.Counter
 	// written is the number of the book's next attempt to copy. All earlier ones are written, or were dropped.
 	written int
 	// rows counts the book's dead actors and ended groups that have been copied.
 	rows endedRows
 	// living has the rows of living actors and groups that have changed, and are not written yet.
-	living archive.Rows
+	living Rows
 	// jobs has the jobs whose start is in the archive, and whose end is not.
 	jobs    map[model.JobID]*openJob
 	records []Attempt         // scratch space for attempts copied from the book
-	ended   []archive.Attempt // and for their archived form
+	ended   []ArchivedAttempt // and for their archived form
 	// ran is the snapshot of unfinished tasks that was written last.
-	ran archive.Running
+	ran Running
 }
 
 // openJob is the archiver's state for a running job.
@@ -62,7 +61,7 @@ type openJob struct {
 	// told counts the job's attempts that were given to the archive.
 	told int
 	// classes caches the archive's form of each class.
-	classes map[classKey]*archive.Class
+	classes map[classKey]*ArchivedClass
 }
 
 // classKey is a class of the archive, which tells the calls of one actor from those of another.
@@ -82,9 +81,9 @@ type ArchiveConfig struct {
 	Size int64 // bytes in Dir, at most
 	Book *Book
 	// Running describes the unfinished tasks of this peer's jobs, in case the peer is killed.
-	Running func() *archive.Running
+	Running func() *Running
 	// Changed describes the living actors and the placement groups that have changed since its last call.
-	Changed    func() archive.Rows
+	Changed    func() Rows
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger
 	// Disk is told of writes that fail.
@@ -93,7 +92,7 @@ type ArchiveConfig struct {
 
 // OpenArchiver opens the archive and enters its jobs into the book.
 func OpenArchiver(cfg ArchiveConfig) (*Archiver, error) {
-	files, err := archive.Open(cfg.Dir, cfg.Size)
+	files, err := OpenFiles(cfg.Dir, cfg.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +138,7 @@ func (p *Archiver) Load(id model.JobID, identity string) (b *Book, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.missing, err = p.fill(b, id, areOfTasks(counts), func(*archive.Attempt) {}); err != nil {
+	if b.missing, err = p.fill(b, id, areOfTasks(counts), func(*ArchivedAttempt) {}); err != nil {
 		return nil, err
 	}
 	if err := p.fillRows(b, id); err != nil {
@@ -155,15 +154,15 @@ func (p *Archiver) Load(id model.JobID, identity string) (b *Book, err error) {
 
 // fill reads a job's archived attempts into a book, and calls f with each. It returns how many the archive lacks.
 // isMarked says that the attempts are known to have Retried and Rerun.
-func (p *Archiver) fill(b *Book, id model.JobID, isMarked bool, f func(*archive.Attempt)) (missing int, err error) {
+func (p *Archiver) fill(b *Book, id model.JobID, isMarked bool, f func(*ArchivedAttempt)) (missing int, err error) {
 	var repeats repeatedTasks
 	if !isMarked {
 		if repeats, err = p.repeatedTasks(id); err != nil {
 			return 0, err
 		}
 	}
-	classes := map[*archive.Class]*Class{}
-	return p.archive.Read(id, func(a *archive.Attempt) {
+	classes := map[*ArchivedClass]*Class{}
+	return p.archive.Read(id, func(a *ArchivedAttempt) {
 		repeats.mark(a)
 		cl := classes[a.Class]
 		if cl == nil {
@@ -229,7 +228,7 @@ func (p *Archiver) write() {
 	jobs, ever, rows := p.book.news(&p.rows)
 	begun := slices.DeleteFunc(slices.Clone(jobs), func(j jobNews) bool { return !j.row.Ended.IsZero() })
 	for i := range begun {
-		p.jobs[begun[i].id] = &openJob{classes: map[classKey]*archive.Class{}}
+		p.jobs[begun[i].id] = &openJob{classes: map[classKey]*ArchivedClass{}}
 	}
 	if len(begun) > 0 {
 		p.writeOpen()
@@ -244,7 +243,7 @@ func (p *Archiver) write() {
 	}
 	p.writeRows(&p.living) // first, since they may have ended since
 	p.writeRows(&rows)
-	p.living = archive.Rows{}
+	p.living = Rows{}
 	for i := range jobs {
 		k := p.jobs[jobs[i].id]
 		if jobs[i].settles {
@@ -284,7 +283,7 @@ func (p *Archiver) writeEnded() {
 	}
 	clear(p.records)
 	if mixed {
-		slices.SortStableFunc(p.ended, func(a, b archive.Attempt) int {
+		slices.SortStableFunc(p.ended, func(a, b ArchivedAttempt) int {
 			return bytes.Compare(a.Task[:jobSize], b.Task[:jobSize])
 		})
 	}
@@ -308,20 +307,20 @@ func (p *Archiver) catchUpAfter(err error) {
 }
 
 // attempt converts an attempt to the archive's form.
-func (k *openJob) attempt(r *Attempt) archive.Attempt {
+func (k *openJob) attempt(r *Attempt) ArchivedAttempt {
 	key := classKey{r.Class, r.Function, r.Actor}
 	cl := k.classes[key]
 	if cl == nil {
 		if len(k.classes) == maxClasses {
 			clear(k.classes)
 		}
-		cl = &archive.Class{
+		cl = &ArchivedClass{
 			Function: r.Function, Original: r.Class.Original(), Resources: r.Class.Demand, Actor: r.Actor,
 			Group: r.Class.Group(),
 		}
 		k.classes[key] = cl
 	}
-	a := archive.Attempt{
+	a := ArchivedAttempt{
 		Task: r.Task, Parent: r.Parent, Class: cl, PID: int(r.PID), Number: r.Number,
 		Depth: int(r.Depth), State: r.State, Created: r.Created, Started: r.Started, Ended: r.Ended,
 		Retried: r.Retried, Rerun: r.Rerun,
@@ -330,7 +329,7 @@ func (k *openJob) attempt(r *Attempt) archive.Attempt {
 		a.Peer = PeerID(*r.Peer)
 	}
 	if r.Failure != nil {
-		a.Failure = &archive.Failure{Code: r.Failure.Code}
+		a.Failure = &Failure{Code: r.Failure.Code}
 		if f := FailureOf(r.Failure); f != nil {
 			a.Failure.Message, a.Failure.Stack = f.Message, f.Stack
 			a.Failure.Cause, a.Failure.CauseFunction = causeOf(f, r.Task.String())
@@ -340,7 +339,7 @@ func (k *openJob) attempt(r *Attempt) archive.Attempt {
 }
 
 // endedOf converts an archived attempt back to the core's report.
-func endedOf(a *archive.Attempt, job model.JobID) *msg.Ended {
+func endedOf(a *ArchivedAttempt, job model.JobID) *msg.Ended {
 	e := &msg.Ended{
 		Task: a.Task, Parent: a.Parent, Job: job, Function: a.Class.Function, Attempt: a.Number, Depth: a.Depth,
 		PID: a.PID, Peer: a.Peer, State: a.State, Created: FromNanos(a.Created), Started: FromNanos(a.Started),
@@ -359,7 +358,7 @@ type jobNews struct {
 	id       model.JobID
 	row      ipc.JobRow
 	attempts int // the job's ended attempts, once it is over
-	counts   []archive.Count
+	counts   []Count
 	settles  bool // the row replaces the last one of a job that had left
 }
 
@@ -385,7 +384,7 @@ func (b *Book) JobChanged(id model.JobID, row ipc.JobRow) {
 
 // news returns the starts and ends of jobs since the last call, the number of attempts so far, and the rows of actors
 // and groups that ended after those counted in seen, which it updates.
-func (b *Book) news(seen *endedRows) (jobs []jobNews, ever int, rows archive.Rows) {
+func (b *Book) news(seen *endedRows) (jobs []jobNews, ever int, rows Rows) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	jobs, b.jobNews = b.jobNews, nil

@@ -8,7 +8,7 @@
 //
 // The [Book] is in memory, and everything in it is bounded: the oldest goes first, but a running job keeps a reserve of
 // what other jobs have pushed out. Counts ([Tally]) stay exact when the attempts behind them are gone. An [Archiver]
-// copies the book to disk in the background (package archive), so that it outlives a restart.
+// copies the book to disk in the background (archive.go), so that it outlives a restart.
 package history
 
 import (

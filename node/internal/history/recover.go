@@ -10,7 +10,6 @@ import (
 
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/archive"
 )
 
 // A peer may be killed while jobs run. So the archive also holds their unfinished tasks as of a
@@ -41,7 +40,7 @@ func MayGoOn(r *ipc.JobRow) bool {
 const cutReason = "its history on disk is truncated: its final state is unknown, and its counts are too low"
 
 // mend gives an end to each archived job that has none, and marks those whose history is truncated.
-func (p *Archiver) mend(files *archive.Files) error {
+func (p *Archiver) mend(files *Files) error {
 	ran, rows := files.Ran(), files.Jobs()
 	for _, id := range files.Cut() {
 		if !slices.ContainsFunc(rows, func(r ipc.JobRow) bool { return r.JobID == id.String() }) {
@@ -68,7 +67,7 @@ func (p *Archiver) mend(files *archive.Files) error {
 		case lostEnd:
 			row.State, row.Reason = ipc.JobUnknown, cutReason
 			p.catchUpAfter(p.archive.Job(row))
-			err = p.endInterrupted(id, row, &archive.Running{})
+			err = p.endInterrupted(id, row, &Running{})
 		case endless:
 			err = p.endInterrupted(id, row, &ran)
 		case cut:
@@ -84,10 +83,10 @@ func (p *Archiver) mend(files *archive.Files) error {
 
 // endInterrupted records as failed a job that was running when this peer died. Its end is the last sign of life in the
 // archive. A detached job is recorded as unknown instead, since it may go on elsewhere.
-func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *archive.Running) error {
+func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *Running) error {
 	left, detached := ran.Jobs[id.String()], row.State == ipc.JobDetached || row.Submitted
 	if detached {
-		left = archive.Unfinished{}
+		left = Unfinished{}
 	}
 	if left.Tasks == nil {
 		left.Tasks = map[string]int{}
@@ -99,7 +98,7 @@ func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *archive.
 	ended := map[model.TaskID]bool{} // tasks that ended after the snapshot
 	b := NewBook(1)
 	maps.Copy(b.runs, ran.Peers)
-	missing, err := p.fill(b, id, false, func(a *archive.Attempt) {
+	missing, err := p.fill(b, id, false, func(a *ArchivedAttempt) {
 		if at := FromNanos(a.Ended); at.After(ran.Time) {
 			if !a.Retried && !a.Rerun {
 				ended[a.Task] = true
@@ -120,10 +119,10 @@ func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *archive.
 			left.Tasks[a.Class.Function]++ // undo the decrement: Tasks never included it
 		}
 	}
-	left.Begun = slices.DeleteFunc(left.Begun, func(a archive.Attempt) bool { return ended[a.Task] })
+	left.Begun = slices.DeleteFunc(left.Begun, func(a ArchivedAttempt) bool { return ended[a.Task] })
 	for i := range left.Begun {
 		a := &left.Begun[i]
-		a.Ended, a.Failure = end.UnixNano(), &archive.Failure{Code: model.CodeJobEnded, Message: peerKilled}
+		a.Ended, a.Failure = end.UnixNano(), &Failure{Code: model.CodeJobEnded, Message: peerKilled}
 		b.enter(endedOf(a, id), &Class{Job: id})
 	}
 	for function, tasks := range left.Tasks {
@@ -154,7 +153,7 @@ func (p *Archiver) endInterrupted(id model.JobID, row *ipc.JobRow, ran *archive.
 }
 
 // countsOf returns a job's tallies in the archive's form. The book is locked, or not shared.
-func (b *Book) countsOf(id model.JobID) []archive.Count {
+func (b *Book) countsOf(id model.JobID) []Count {
 	var own []*Tally
 	for _, t := range b.tallies.all {
 		if t.Job == id {
@@ -169,18 +168,18 @@ func (b *Book) countsOf(id model.JobID) []archive.Count {
 		}
 		own = append(own[small:], others.old...)
 	}
-	var all []archive.Count
+	var all []Count
 	for _, t := range own {
 		row := t.Row(time.Time{})
 		row.Failures = row.Failures[:min(len(row.Failures), maxCountedFailures/len(own))]
-		all = append(all, archive.Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type, OfTasks: true})
+		all = append(all, Count{Peer: t.Peer, Run: b.runs[t.Peer], Row: row, Type: t.Type, OfTasks: true})
 	}
 	return all
 }
 
 // recall enters the archived counts of a job. This peer's own attempts get the name of an earlier
 // run: see earlierRun. Those of other peers are left to them, since they can still list them.
-func (b *Book) recall(id model.JobID, self string, counts []archive.Count) {
+func (b *Book) recall(id model.JobID, self string, counts []Count) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range counts {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/archive"
 )
 
 // Releases up to 0.7.0 have archived attempts without Retried and Rerun, and counts of attempts instead of tasks.
@@ -20,7 +19,7 @@ type repeatedTask struct {
 
 func (p *Archiver) repeatedTasks(id model.JobID) (repeatedTasks, error) {
 	all := repeatedTasks{}
-	_, err := p.archive.Read(id, func(a *archive.Attempt) {
+	_, err := p.archive.Read(id, func(a *ArchivedAttempt) {
 		if a.Number > 0 {
 			all[a.Task] = &repeatedTask{last: a.Number}
 		}
@@ -29,7 +28,7 @@ func (p *Archiver) repeatedTasks(id model.JobID) (repeatedTasks, error) {
 }
 
 // mark sets Retried and Rerun. It must get the attempts in the order in which they ended.
-func (all repeatedTasks) mark(a *archive.Attempt) {
+func (all repeatedTasks) mark(a *ArchivedAttempt) {
 	t := all[a.Task]
 	if t == nil || a.Retried || a.Rerun {
 		return
@@ -40,16 +39,16 @@ func (all repeatedTasks) mark(a *archive.Attempt) {
 }
 
 // areOfTasks reports whether a job has counts, and of the present kind.
-func areOfTasks(counts []archive.Count) bool { return len(counts) > 0 && counts[0].OfTasks }
+func areOfTasks(counts []Count) bool { return len(counts) > 0 && counts[0].OfTasks }
 
 // needsRecount reports whether counts are of attempts, and these were more than the tasks.
-func needsRecount(counts []archive.Count) bool {
-	return !areOfTasks(counts) && slices.ContainsFunc(counts, func(c archive.Count) bool { return c.Row.Retries > 0 })
+func needsRecount(counts []Count) bool {
+	return !areOfTasks(counts) && slices.ContainsFunc(counts, func(c Count) bool { return c.Row.Retries > 0 })
 }
 
 // countTasks returns a job's archived counts as counts of tasks. filled is a book with the job's archived attempts.
 // Attempts that the archive has lost go on counting as tasks.
-func countTasks(counts []archive.Count, filled *Book, id model.JobID) []archive.Count {
+func countTasks(counts []Count, filled *Book, id model.JobID) []Count {
 	if !needsRecount(counts) {
 		return counts
 	}
@@ -73,13 +72,13 @@ func countTasks(counts []archive.Count, filled *Book, id model.JobID) []archive.
 }
 
 // counts returns the counts of an archived job's tasks.
-func (p *Archiver) counts(id model.JobID) ([]archive.Count, error) {
+func (p *Archiver) counts(id model.JobID) ([]Count, error) {
 	counts, err := p.archive.Counts(id)
 	if err != nil || !needsRecount(counts) {
 		return counts, err
 	}
 	b := NewBook(1)
-	if _, err := p.fill(b, id, false, func(*archive.Attempt) {}); err != nil {
+	if _, err := p.fill(b, id, false, func(*ArchivedAttempt) {}); err != nil {
 		return nil, err
 	}
 	return countTasks(counts, b, id), nil

@@ -7,28 +7,27 @@ import (
 
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
-	"github.com/raygo/raygo/node/internal/archive"
 )
 
 func TestAttemptsOfEarlierReleasesAreToldApart(t *testing.T) {
-	files, err := archive.Open(t.TempDir(), 1<<20)
+	files, err := OpenFiles(t.TempDir(), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, class := model.NewJobID(), &archive.Class{Function: "f"}
-	var attempts []archive.Attempt
+	job, class := model.NewJobID(), &ArchivedClass{Function: "f"}
+	var attempts []ArchivedAttempt
 	for task, states := range [][]model.TaskState{
 		{model.Finished, model.Finished}, {model.Failed, model.Finished}, {model.Failed, model.Failed}, {model.Failed},
 	} {
 		for i, state := range states {
-			attempts = append(attempts, archive.Attempt{
+			attempts = append(attempts, ArchivedAttempt{
 				Task: model.NewTaskID(job, 1, uint32(task)), Class: class, Number: uint32(i), State: state, Ended: 1,
 			})
 		}
 	}
 	row := &ipc.JobRow{JobID: job.String()}
 	old := ipc.FunctionRow{FuncName: "f", States: map[string]int{"FINISHED": 3, "FAILED": 4}, Retries: 3}
-	for _, err := range []error{files.Job(row), files.Add(job, attempts, 0), files.Job(row, archive.Count{Row: old})} {
+	for _, err := range []error{files.Job(row), files.Add(job, attempts, 0), files.Job(row, Count{Row: old})} {
 		if err != nil {
 			t.Fatal(err)
 		}

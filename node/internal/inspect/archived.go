@@ -9,7 +9,6 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/msg"
-	"github.com/raygo/raygo/node/internal/archive"
 	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/sched"
 )
@@ -153,8 +152,8 @@ const maxBegun = 1_000
 
 // unfinished describes the unfinished tasks of this peer's jobs. Those that just began are only
 // counted.
-func (in *Inspector) unfinished() *archive.Running {
-	r := &archive.Running{Time: time.Now(), Jobs: map[string]archive.Unfinished{}}
+func (in *Inspector) unfinished() *history.Running {
+	r := &history.Running{Time: time.Now(), Jobs: map[string]history.Unfinished{}}
 	in.state.Lock()
 	defer in.state.Unlock()
 	own := in.state.Jobs()
@@ -194,8 +193,8 @@ func (in *Inspector) unfinished() *archive.Running {
 		begun++
 		u.Tasks[v.Function]--
 		cl := in.state.Class(v.Class)
-		u.Begun = append(u.Begun, archive.Attempt{
-			Task: v.ID, Parent: v.Parent, Class: &archive.Class{
+		u.Begun = append(u.Begun, history.ArchivedAttempt{
+			Task: v.ID, Parent: v.Parent, Class: &history.ArchivedClass{
 				Function: v.Function, Original: cl.Original(), Resources: cl.Demand, Actor: v.Actor, Group: cl.Group(),
 			}, Peer: v.Peer, PID: v.PID, Number: v.Attempt, Depth: v.Depth,
 			State: model.Failed, Created: history.Nanos(v.Created), Started: history.Nanos(v.Given),
@@ -212,7 +211,7 @@ type version struct {
 }
 
 // changed describes the living actors and the placement groups that have changed since its last call.
-func (in *Inspector) changed() (rows archive.Rows) {
+func (in *Inspector) changed() (rows history.Rows) {
 	in.state.Lock()
 	actors, groups := in.livingActors(), in.core.Groups()
 	in.state.Unlock()

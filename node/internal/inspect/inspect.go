@@ -31,7 +31,6 @@ import (
 	"github.com/raygo/raygo/internal/network/access"
 	"github.com/raygo/raygo/internal/network/wire"
 	"github.com/raygo/raygo/internal/scrape"
-	"github.com/raygo/raygo/node/internal/archive"
 	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/output"
 	"github.com/raygo/raygo/node/internal/probe"
@@ -202,7 +201,7 @@ func New(cfg Config) (in *Inspector, err error) {
 			Self: cfg.Self, Dir: cfg.HistoryDir, Size: cfg.HistorySize, Book: cfg.Book, Running: in.unfinished,
 			Changed: in.changed, Disk: cfg.Disk, Registerer: cfg.Registerer, Logger: cfg.Logger,
 		})
-		if errors.Is(err, archive.ErrFull) {
+		if errors.Is(err, history.ErrFull) {
 			return nil, err
 		}
 		if err != nil {

@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"encoding/binary"
@@ -50,7 +50,7 @@ type last struct {
 // writer makes a batch.
 type writer struct {
 	b        []byte
-	classes  map[*Class]uint64
+	classes  map[*ArchivedClass]uint64
 	peers    map[string]uint64
 	failures map[Failure]uint64
 	// members has the actor and the group of each class, by the class's number.
@@ -59,7 +59,7 @@ type writer struct {
 }
 
 func newWriter(b []byte) *writer {
-	return &writer{b: b, classes: map[*Class]uint64{}, peers: map[string]uint64{"": 0}, failures: map[Failure]uint64{}}
+	return &writer{b: b, classes: map[*ArchivedClass]uint64{}, peers: map[string]uint64{"": 0}, failures: map[Failure]uint64{}}
 }
 
 func (w *writer) uint(v uint64)   { w.b = binary.AppendUvarint(w.b, v) }
@@ -67,7 +67,7 @@ func (w *writer) text(s string)   { w.uint(uint64(len(s))); w.b = append(w.b, s.
 func (w *writer) float(v float64) { w.b = binary.LittleEndian.AppendUint64(w.b, math.Float64bits(v)) }
 
 // class returns the number of a class in this batch, and writes the class at its first use.
-func (w *writer) class(c *Class) uint64 {
+func (w *writer) class(c *ArchivedClass) uint64 {
 	n, ok := w.classes[c]
 	if !ok {
 		n = uint64(len(w.classes))
@@ -105,7 +105,7 @@ func (w *writer) failure(f *Failure) uint64 {
 		return 0
 	}
 	cut := *f
-	cut.Message, cut.Stack = shorten(f.Message, MaxMessage), shorten(f.Stack, MaxStack)
+	cut.Message, cut.Stack = truncate(f.Message, MaxMessage), truncate(f.Stack, MaxStack)
 	n, ok := w.failures[cut]
 	if !ok {
 		n = uint64(len(w.failures)) + 1
@@ -126,14 +126,14 @@ func (w *writer) failure(f *Failure) uint64 {
 	return n
 }
 
-func shorten(s string, most int) string {
+func truncate(s string, most int) string {
 	if len(s) <= most {
 		return s
 	}
 	return strings.ToValidUTF8(s[:most], "")
 }
 
-func (w *writer) attempt(a *Attempt) {
+func (w *writer) attempt(a *ArchivedAttempt) {
 	class, peer, failure := w.class(a.Class), w.peer(a.Peer), w.failure(a.Failure)
 	flags, l := byte(0), &w.last
 	if a.Task.Proc() == l.proc {
@@ -183,7 +183,7 @@ type reader struct {
 	b []byte
 	// bad says that the batch is malformed. Later reads return values that mean nothing.
 	bad      bool
-	classes  []*Class
+	classes  []*ArchivedClass
 	peers    []string
 	failures []*Failure
 	members  []member
@@ -191,7 +191,7 @@ type reader struct {
 }
 
 // readBatch calls f with each attempt.
-func readBatch(job model.JobID, b []byte, members []member, f func(*Attempt)) error {
+func readBatch(job model.JobID, b []byte, members []member, f func(*ArchivedAttempt)) error {
 	r := &reader{b: b, members: members, peers: []string{""}, failures: []*Failure{nil}}
 	for len(r.b) > 0 {
 		if len(r.classes) > maxShared || len(r.peers) > maxShared || len(r.failures) > maxShared {
@@ -257,7 +257,7 @@ func (r *reader) text() string {
 }
 
 func (r *reader) class() {
-	c := &Class{Function: r.text()}
+	c := &ArchivedClass{Function: r.text()}
 	if i := len(r.classes); i < len(r.members) {
 		c.Actor, c.Group, c.Original = r.members[i].Actor, r.members[i].Group, r.members[i].Original
 	}
@@ -287,7 +287,7 @@ func pick[T any](r *reader, all []T) (v T) {
 	return all[i]
 }
 
-func (r *reader) attempt(job model.JobID) (a Attempt) {
+func (r *reader) attempt(job model.JobID) (a ArchivedAttempt) {
 	l, flags := &r.last, r.byte()
 	a.State, a.Retried, a.Rerun = model.TaskState(r.byte()), flags&retried != 0, flags&rerun != 0
 	if flags&sameSubmitter == 0 {

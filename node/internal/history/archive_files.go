@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"errors"
@@ -24,7 +24,7 @@ const (
 	fullBatch   = 128 << 10 // bytes after which a batch is written
 )
 
-// ErrFull means that the limit given to Open is too small to be usable.
+// ErrFull means that the limit given to OpenFiles is too small to be usable.
 var ErrFull = errors.New("the history's size limit is too small")
 
 // Files is an Archive in a directory of its own.
@@ -72,9 +72,9 @@ func (a *Files) path(s *segment) string {
 	return filepath.Join(a.dir, fmt.Sprintf("%016x-%s", s.number, s.job.id))
 }
 
-// Open opens the archive in dir, limited to limit bytes. It cuts off damaged ends and sets aside
+// OpenFiles opens the archive in dir, limited to limit bytes. It cuts off damaged ends and sets aside
 // segments with no readable state: see Cut. The archive of a later release is refused and left as it is.
-func Open(dir string, limit int64) (*Files, error) {
+func OpenFiles(dir string, limit int64) (*Files, error) {
 	if limit < 2*leastOnDisk {
 		return nil, fmt.Errorf("%w: %d", ErrFull, limit)
 	}
@@ -213,7 +213,7 @@ func (k *kept) state(b []byte, counts []Count) []byte {
 }
 
 // Add implements Archive.
-func (a *Files) Add(job model.JobID, ended []Attempt, lost int) (err error) {
+func (a *Files) Add(job model.JobID, ended []ArchivedAttempt, lost int) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	k := a.toWrite(job)
@@ -221,7 +221,7 @@ func (a *Files) Add(job model.JobID, ended []Attempt, lost int) (err error) {
 		return fmt.Errorf("write the history of job %s: the archive does not know the job", job)
 	}
 	for len(ended) > 0 || lost > 0 {
-		w := newWriter(begin(a.spare[:0], kindAttempts))
+		w := newWriter(begin(a.spare[:0], kindBatch))
 		w.uint(uint64(lost))
 		n := 0
 		for n < len(ended) && len(w.b) < fullBatch {
@@ -274,7 +274,7 @@ func (a *Files) writeRecord(w *waitingRecord) error {
 }
 
 // makeRoom removes segments until the archive is within its limits. It never removes the segment but, which
-// may be nil, or a later one. mu is held, except in Open.
+// may be nil, or a later one. mu is held, except in OpenFiles.
 func (a *Files) makeRoom(but *segment) error {
 	for a.size > a.limit || len(a.jobs) > MaxJobs {
 		i := a.firstToGo(but)
@@ -329,7 +329,7 @@ func (a *Files) Jobs() []ipc.JobRow {
 	return rows
 }
 
-// Cut lists the jobs of which Open has found a damaged segment.
+// Cut lists the jobs of which OpenFiles has found a damaged segment.
 func (a *Files) Cut() []model.JobID { return a.cut }
 
 // Size is how many bytes the archive takes on disk.
@@ -340,7 +340,7 @@ func (a *Files) Size() int64 {
 }
 
 // Read implements Archive.
-func (a *Files) Read(job model.JobID, f func(*Attempt)) (missing int, err error) {
+func (a *Files) Read(job model.JobID, f func(*ArchivedAttempt)) (missing int, err error) {
 	r := reading{job: job, f: f}
 	told, err := a.eachRecord(job, r.record)
 	if err == nil {
@@ -395,7 +395,7 @@ func readSegment(path string, size int64, each func(kind byte, body []byte) bool
 // reading counts what is read of a job, and what is missing.
 type reading struct {
 	job     model.JobID
-	f       func(*Attempt)
+	f       func(*ArchivedAttempt)
 	seen    int // attempts, with those that are missing
 	missing int
 	members []member // of the classes of the next batch
@@ -422,7 +422,7 @@ func (r *reading) record(kind byte, body []byte) bool {
 		}
 	case kindMembers:
 		return ipc.Unmarshal(body, &r.members) == nil
-	case kindAttempts:
+	case kindBatch:
 		return r.batch(body, members) == nil
 	}
 	return true
@@ -436,5 +436,5 @@ func (r *reading) batch(body []byte, members []member) error {
 		return errBatch
 	}
 	r.upTo(r.seen + int(n))
-	return readBatch(r.job, lost.b, members, func(a *Attempt) { r.seen++; r.f(a) })
+	return readBatch(r.job, lost.b, members, func(a *ArchivedAttempt) { r.seen++; r.f(a) })
 }

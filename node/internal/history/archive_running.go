@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"errors"
@@ -18,15 +18,15 @@ type Running struct {
 	Time  time.Time
 	Jobs  map[string]Unfinished // by ID
 	Peers map[string]uint64     // incarnations of the others
-	// Open has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
+	// OpenFiles has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
 	// nil in the archives of 0.1.0.
-	Open []string
+	OpenFiles []string
 }
 
 // Unfinished are the tasks of a job that have not ended.
 type Unfinished struct {
 	Tasks map[string]int    // by function, without those in Begun
-	Begun []Attempt         // the oldest running attempts
+	Begun []ArchivedAttempt         // the oldest running attempts
 	Types map[string]string // of the functions that create or call actors
 }
 

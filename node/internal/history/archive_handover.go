@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"errors"
@@ -12,7 +12,7 @@ import (
 )
 
 // HandOver copies the jobs of a closed archive into another, which may be open. That one has them,
-// as its newest, from its next Open.
+// as its newest, from its next OpenFiles.
 func HandOver(from, to string) error {
 	names, err := os.ReadDir(from)
 	if errors.Is(err, fs.ErrNotExist) {

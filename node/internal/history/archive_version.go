@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 	"github.com/raygo/raygo/internal/format"
 )
 
-// Version is the version of an archive's format: of its segments and all other files.
-const Version = 1
+// ArchiveVersion is the version of an archive's format: of its segments and all other files.
+const ArchiveVersion = 1
 
 const (
-	kind        = "history"
+	formatName        = "history"
 	versionFile = "format" // has one line; an archive without it is of version 1
 )
 
@@ -26,7 +26,7 @@ func checkVersion(dir string) error {
 		return nil
 	}
 	if err == nil {
-		_, err = format.Body(path, b, kind, Version)
+		_, err = format.Body(path, b, formatName, ArchiveVersion)
 	}
 	return err
 }
@@ -37,5 +37,5 @@ func (a *Files) Mark() error {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return atomicfile.Write(path, format.Header(kind, Version))
+	return atomicfile.Write(path, format.Header(formatName, ArchiveVersion))
 }

@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"encoding/binary"
@@ -15,7 +15,7 @@ import (
 // little-endian, the length counts kind and content.
 const (
 	kindState    = 1 // state in CBOR
-	kindAttempts = 2 // a batch
+	kindBatch = 2 // a batch
 
 	// Release 0.1.0 skips these kinds, so it still reads the attempts.
 	kindMembers = 3 // a member in CBOR for each class of the next batch

@@ -1,4 +1,4 @@
-package archive
+package history
 
 import (
 	"errors"
@@ -17,17 +17,17 @@ import (
 )
 
 var (
-	square = &Class{Function: "square", Resources: map[string]float64{"CPU": 1, "licence": 0.5}}
-	cube   = &Class{Function: "cube"}
+	square = &ArchivedClass{Function: "square", Resources: map[string]float64{"CPU": 1, "licence": 0.5}}
+	cube   = &ArchivedClass{Function: "cube"}
 )
 
-// attempts are some of a job, of all kinds.
-func attempts(job model.JobID, from, n int) []Attempt {
-	all := make([]Attempt, n)
+// someAttempts are some of a job, of all kinds.
+func someAttempts(job model.JobID, from, n int) []ArchivedAttempt {
+	all := make([]ArchivedAttempt, n)
 	for i := range all {
 		k := from + i
 		a := &all[i]
-		*a = Attempt{
+		*a = ArchivedAttempt{
 			Task: model.NewTaskID(job, model.ProcID(1+k/100), uint32(k)), Class: square, State: model.Finished,
 			PID: 100 + k%3, Number: uint32(k % 2), Depth: k % 4, Created: int64(1e18) + int64(k),
 			Started: int64(1e18) + int64(2*k), Ended: int64(1e18) + int64(3*k),
@@ -53,7 +53,7 @@ func begun(id model.JobID) *ipc.JobRow {
 
 func open(t testing.TB, dir string, limit int64) *Files {
 	t.Helper()
-	a, err := Open(dir, limit)
+	a, err := OpenFiles(dir, limit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,9 +68,9 @@ func must(t testing.TB, err error) {
 }
 
 // read is what an archive has of a job.
-func read(t testing.TB, a Archive, id model.JobID) (all []Attempt, missing int) {
+func read(t testing.TB, a Archive, id model.JobID) (all []ArchivedAttempt, missing int) {
 	t.Helper()
-	missing, err := a.Read(id, func(x *Attempt) { all = append(all, *x) })
+	missing, err := a.Read(id, func(x *ArchivedAttempt) { all = append(all, *x) })
 	must(t, err)
 	return all, missing
 }
@@ -82,14 +82,14 @@ func TestWhatRanIsThereAgain(t *testing.T) {
 	for _, id := range []model.JobID{one, two} {
 		must(t, a.Job(begun(id)))
 	}
-	must(t, a.Add(one, attempts(one, 0, 300), 0))
-	must(t, a.Add(two, attempts(two, 0, 10), 0))
-	must(t, a.Add(one, attempts(one, 300, 200), 7))
+	must(t, a.Add(one, someAttempts(one, 0, 300), 0))
+	must(t, a.Add(two, someAttempts(two, 0, 10), 0))
+	must(t, a.Add(one, someAttempts(one, 300, 200), 7))
 	over := *begun(one)
 	over.State = ipc.JobFinished
 	must(t, a.Job(&over))
 	for range 2 {
-		want := attempts(one, 0, 500)
+		want := someAttempts(one, 0, 500)
 		if got, missing := read(t, a, one); missing != 7 || !cmp.Equal(got, want) {
 			t.Fatalf("%d missing, %s", missing, cmp.Diff(want, got))
 		}
@@ -118,7 +118,7 @@ func TestHalfAnEndIsCutOff(t *testing.T) {
 	must(t, a.Job(begun(id)))
 	sizes := []int64{a.order[0].size}
 	for i := range 4 {
-		must(t, a.Add(id, attempts(id, 10*i, 10), 0))
+		must(t, a.Add(id, someAttempts(id, 10*i, 10), 0))
 		sizes = append(sizes, a.order[0].size)
 	}
 	b, err := os.ReadFile(a.path(a.order[0]))
@@ -142,9 +142,9 @@ func TestHalfAnEndIsCutOff(t *testing.T) {
 				}
 				continue
 			}
-			must(t, c.Add(id, attempts(id, 10*whole, 1), 0))
+			must(t, c.Add(id, someAttempts(id, 10*whole, 1), 0))
 			if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 ||
-				!cmp.Equal(got, attempts(id, 0, 10*whole+1)) {
+				!cmp.Equal(got, someAttempts(id, 0, 10*whole+1)) {
 				t.Fatalf("after %d of %d bytes there are %d attempts, want %d; %d are missing",
 					n, len(b), len(got), 10*whole+1, missing)
 			}
@@ -161,7 +161,7 @@ func TestTheOldestGoes(t *testing.T) {
 		id := model.NewJobID()
 		ids = append(ids, id)
 		must(t, a.Job(begun(id)))
-		must(t, a.Add(id, attempts(id, 0, 2000), 0))
+		must(t, a.Add(id, someAttempts(id, 0, 2000), 0))
 		if a.Size() > limit {
 			t.Fatalf("after %d jobs it has %d bytes, more than %d", i+1, a.Size(), limit)
 		}
@@ -173,7 +173,7 @@ func TestTheOldestGoes(t *testing.T) {
 	}
 	// A job that is larger than all that there may be loses its own beginning.
 	for i := range 50 {
-		must(t, a.Add(last, attempts(last, 2000*(i+1), 2000), 0))
+		must(t, a.Add(last, someAttempts(last, 2000*(i+1), 2000), 0))
 	}
 	for range 2 {
 		got, missing := read(t, a, last)
@@ -189,12 +189,12 @@ func TestTheOldestGoes(t *testing.T) {
 func TestABusyJobDoesNotPushAQuietOneOut(t *testing.T) {
 	a, quiet, busy := open(t, t.TempDir(), 256<<10), model.NewJobID(), model.NewJobID()
 	must(t, a.Job(begun(quiet)))
-	must(t, a.Add(quiet, attempts(quiet, 0, 3), 0))
+	must(t, a.Add(quiet, someAttempts(quiet, 0, 3), 0))
 	must(t, a.Job(begun(busy)))
 	for i := range 50 {
-		must(t, a.Add(busy, attempts(busy, 2000*i, 2000), 0))
+		must(t, a.Add(busy, someAttempts(busy, 2000*i, 2000), 0))
 	}
-	must(t, a.Add(quiet, attempts(quiet, 3, 2), 0))
+	must(t, a.Add(quiet, someAttempts(quiet, 3, 2), 0))
 	if got, missing := read(t, a, quiet); len(got) != 5 || missing != 0 {
 		t.Errorf("%d attempts and %d that are missing, want 5 and 0", len(got), missing)
 	}
@@ -204,7 +204,7 @@ func TestARunningJobGivesWayOnlyToOthersThatRun(t *testing.T) {
 	for othersEnd, wantMissing := range map[bool]int{true: 0, false: 3} {
 		a, first := open(t, t.TempDir(), 16*leastOnDisk), model.NewJobID()
 		must(t, a.Job(begun(first)))
-		must(t, a.Add(first, attempts(first, 0, 3), 0))
+		must(t, a.Add(first, someAttempts(first, 0, 3), 0))
 		for range 20 {
 			row := begun(model.NewJobID())
 			if othersEnd {
@@ -212,7 +212,7 @@ func TestARunningJobGivesWayOnlyToOthersThatRun(t *testing.T) {
 			}
 			must(t, a.Job(row))
 		}
-		must(t, a.Add(first, attempts(first, 3, 2), 0))
+		must(t, a.Add(first, someAttempts(first, 3, 2), 0))
 		if got, missing := read(t, a, first); len(got)+missing != 5 || missing != wantMissing {
 			t.Errorf("others end: %t; %d attempts and %d that are missing", othersEnd, len(got), missing)
 		}
@@ -232,7 +232,7 @@ func TestManySmallJobsAreBounded(t *testing.T) {
 func TestLongTextsAreCut(t *testing.T) {
 	a, id := open(t, t.TempDir(), 1<<20), model.NewJobID()
 	must(t, a.Job(begun(id)))
-	x := attempts(id, 1, 1)
+	x := someAttempts(id, 1, 1)
 	x[0].Failure = &Failure{Message: strings.Repeat("é", MaxMessage), Stack: strings.Repeat("s", 2*MaxStack)}
 	must(t, a.Add(id, x, 0))
 	got, _ := read(t, a, id)
@@ -245,18 +245,18 @@ func TestLongTextsAreCut(t *testing.T) {
 func FuzzBatch(f *testing.F) {
 	id := model.NewJobID()
 	w := newWriter(nil)
-	for _, a := range attempts(id, 0, 40) {
+	for _, a := range someAttempts(id, 0, 40) {
 		w.attempt(&a)
 	}
 	f.Add(w.b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		w := newWriter(nil)
-		var all []Attempt
-		if readBatch(id, b, nil, func(a *Attempt) { all = append(all, *a); w.attempt(a) }) != nil {
+		var all []ArchivedAttempt
+		if readBatch(id, b, nil, func(a *ArchivedAttempt) { all = append(all, *a); w.attempt(a) }) != nil {
 			return
 		}
-		var again []Attempt
-		err := readBatch(id, w.b, nil, func(a *Attempt) { again = append(again, *a) })
+		var again []ArchivedAttempt
+		err := readBatch(id, w.b, nil, func(a *ArchivedAttempt) { again = append(again, *a) })
 		if err != nil || len(again) != len(all) {
 			t.Fatalf("%d attempts became %d: %v", len(all), len(again), err)
 		}
@@ -267,7 +267,7 @@ func FuzzSegment(f *testing.F) {
 	id := model.NewJobID()
 	a := open(f, f.TempDir(), 1<<20)
 	must(f, a.Job(begun(id)))
-	must(f, a.Add(id, attempts(id, 0, 40), 3))
+	must(f, a.Add(id, someAttempts(id, 0, 40), 3))
 	b, err := os.ReadFile(a.path(a.order[0]))
 	must(f, err)
 	f.Add(b)
@@ -276,7 +276,7 @@ func FuzzSegment(f *testing.F) {
 		must(t, os.WriteFile(filepath.Join(dir, "0000000000000001-"+id.String()), b, 0o600))
 		a := open(t, dir, 1<<20)
 		for range a.Jobs() {
-			_, _ = a.Read(id, func(*Attempt) {}) // it is the end of the file that is cut, wherever it is
+			_, _ = a.Read(id, func(*ArchivedAttempt) {}) // it is the end of the file that is cut, wherever it is
 		}
 	})
 }
@@ -284,7 +284,7 @@ func FuzzSegment(f *testing.F) {
 func BenchmarkAdd(b *testing.B) {
 	a, id := open(b, b.TempDir(), 64<<20), model.NewJobID()
 	must(b, a.Job(begun(id)))
-	some := attempts(id, 0, 1000)
+	some := someAttempts(id, 0, 1000)
 	for i := range some {
 		some[i].Failure = nil
 	}
@@ -299,12 +299,12 @@ func TestTheHistoryCatchesUpWhenItsDiskWorksAgain(t *testing.T) {
 	a := open(t, dir, 1<<20)
 	id := model.NewJobID()
 	must(t, os.Remove(dir))
-	if a.Job(begun(id)) == nil || a.Add(id, attempts(id, 0, 10), 0) == nil || a.CatchUp() == nil {
+	if a.Job(begun(id)) == nil || a.Add(id, someAttempts(id, 0, 10), 0) == nil || a.CatchUp() == nil {
 		t.Fatal("a write is reported as done")
 	}
 	must(t, os.Mkdir(dir, 0o700))
 	must(t, a.CatchUp())
-	if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 || !cmp.Equal(got, attempts(id, 0, 10)) {
+	if got, missing := read(t, open(t, dir, 1<<20), id); missing != 0 || !cmp.Equal(got, someAttempts(id, 0, 10)) {
 		t.Fatalf("%d attempts are there, and %d are missing", len(got), missing)
 	}
 }
