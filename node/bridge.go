@@ -11,8 +11,8 @@ import (
 
 	"github.com/raygo/raygo/internal/network/member"
 	"github.com/raygo/raygo/internal/network/mesh"
-	"github.com/raygo/raygo/node/internal/history"
 	"github.com/raygo/raygo/node/internal/datadir"
+	"github.com/raygo/raygo/node/internal/history"
 )
 
 // A bridge is a client peer through which a program or a command reaches a cluster. A client machine has one

@@ -12,7 +12,9 @@ func TestActorsAndGroupsAreThereAgain(t *testing.T) {
 	dir, job := t.TempDir(), model.NewJobID()
 	a := open(t, dir, 1<<20)
 	must(t, a.Job(begun(job)))
-	call := &ArchivedClass{Function: "Model.predict", Actor: model.NewTaskID(job, 1, 1), Group: model.NewTaskID(job, 1, 2)}
+	call := &ArchivedClass{
+		Function: "Model.predict", Actor: model.NewTaskID(job, 1, 1), Group: model.NewTaskID(job, 1, 2),
+	}
 	mixed, plain := someAttempts(job, 0, 3), someAttempts(job, 3, 3)
 	mixed[1].Class = call
 	must(t, a.Add(job, mixed, 0))

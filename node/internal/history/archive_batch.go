@@ -59,7 +59,9 @@ type writer struct {
 }
 
 func newWriter(b []byte) *writer {
-	return &writer{b: b, classes: map[*ArchivedClass]uint64{}, peers: map[string]uint64{"": 0}, failures: map[Failure]uint64{}}
+	return &writer{
+		b: b, classes: map[*ArchivedClass]uint64{}, peers: map[string]uint64{"": 0}, failures: map[Failure]uint64{},
+	}
 }
 
 func (w *writer) uint(v uint64)   { w.b = binary.AppendUvarint(w.b, v) }

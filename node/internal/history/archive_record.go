@@ -14,7 +14,7 @@ import (
 // content; and its length again, by which the last one of a file is found. Numbers are
 // little-endian, the length counts kind and content.
 const (
-	kindState    = 1 // state in CBOR
+	kindState = 1 // state in CBOR
 	kindBatch = 2 // a batch
 
 	// Release 0.1.0 skips these kinds, so it still reads the attempts.

@@ -18,15 +18,15 @@ type Running struct {
 	Time  time.Time
 	Jobs  map[string]Unfinished // by ID
 	Peers map[string]uint64     // incarnations of the others
-	// OpenFiles has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
+	// Open has the jobs whose end is not archived yet. Any other job without an end has lost it. It is
 	// nil in the archives of 0.1.0.
-	OpenFiles []string
+	Open []string
 }
 
 // Unfinished are the tasks of a job that have not ended.
 type Unfinished struct {
 	Tasks map[string]int    // by function, without those in Begun
-	Begun []ArchivedAttempt         // the oldest running attempts
+	Begun []ArchivedAttempt // the oldest running attempts
 	Types map[string]string // of the functions that create or call actors
 }
 

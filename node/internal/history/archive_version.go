@@ -14,7 +14,7 @@ import (
 const ArchiveVersion = 1
 
 const (
-	formatName        = "history"
+	formatName  = "history"
 	versionFile = "format" // has one line; an archive without it is of version 1
 )
 

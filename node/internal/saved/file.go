@@ -27,7 +27,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Head is all that comes before the value in a file. Package memo keeps its results in such files too.
+// Head is all that comes before the value in a file. The memoizer keeps its results in such files too.
 type Head struct {
 	// Kind is named in the file's first line.
 	Kind string
