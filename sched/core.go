@@ -10,7 +10,6 @@ import (
 	"github.com/raygo/raygo/internal/model"
 	"github.com/raygo/raygo/internal/msg"
 	"github.com/raygo/raygo/internal/timers"
-	"github.com/raygo/raygo/sched/internal/directory"
 	"github.com/raygo/raygo/sched/internal/executor"
 	"github.com/raygo/raygo/sched/internal/failover"
 	"github.com/raygo/raygo/sched/internal/job"
@@ -18,6 +17,7 @@ import (
 	"github.com/raygo/raygo/sched/internal/place"
 	"github.com/raygo/raygo/sched/internal/presence"
 	"github.com/raygo/raygo/sched/internal/rank"
+	"github.com/raygo/raygo/sched/internal/registry"
 )
 
 // Config is what a Core is made from.
@@ -42,7 +42,7 @@ type Core struct {
 	exec     *executor.Executor
 	detached *failover.Jobs
 
-	directory *directory.Directory
+	registry *registry.Registry
 
 	// jobs has the jobs that are open here. One that has ended stays until its last worker is gone.
 	jobs map[model.JobID]*jobHere
@@ -101,7 +101,7 @@ func New(cfg Config) *Core {
 	c.step.Drains = msg.Drains{}
 	c.step.Sites = msg.Sites{}
 	c.presence = presence.New(&c.step, c.presenceChanged)
-	c.directory = directory.New(cfg, &c.step, c.presence, c.hasNames)
+	c.registry = registry.New(cfg, &c.step, c.presence, c.hasNames)
 	c.ranking = rank.New(&c.step)
 	c.exec = executor.New(cfg, &c.step, c.ranking, executorHost{c})
 	c.placer = place.New(cfg, &c.step, c.ranking, failoverHost{c}.Introduce)
@@ -131,7 +131,7 @@ func (c *Core) Step(now time.Time, ev msg.Event) []msg.Effect {
 		c.schedule()
 	}
 	c.flush()
-	c.directory.Step(ev)
+	c.registry.Step(ev)
 	return c.step.Out
 }
 
@@ -192,7 +192,7 @@ func (c *Core) flush() {
 // route gives an event to the part of the core that handles it.
 func (c *Core) route(ev msg.Event) {
 	switch e := ev.(type) {
-	case *msg.Tick, msg.DirectoryEvent:
+	case *msg.Tick, msg.RegistryEvent:
 	case *msg.Received:
 		if p := c.peers[e.From]; p != nil && c.detached.Receive(e.From, e.Msg) {
 			p.receive(e.Msg)

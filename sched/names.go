@@ -45,7 +45,7 @@ func (c *Core) NamedActors() (all []NamedActor) {
 	return all
 }
 
-// hasNames reports whether a job whose state this peer has uses a name that the directory keeps. It keeps those that
+// hasNames reports whether a job whose state this peer has uses a name that the registry keeps. It keeps those that
 // have a namespace. A log without an owner counts too, because its last entries have not been applied.
 func (c *Core) hasNames() bool {
 	return slices.ContainsFunc(c.Logs(), func(log failover.View) bool { return log.Owner == "" }) ||

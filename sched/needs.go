@@ -20,7 +20,7 @@ func (c *Core) Needs(id string) bool {
 			return true
 		}
 	}
-	return c.directory.Needs(id)
+	return c.registry.Needs(id)
 }
 
 // needsOwner reports whether a peer owns the job, and the job has tasks, bundles, objects or processes here. A job that

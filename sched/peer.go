@@ -102,7 +102,7 @@ func (c *Core) peerStats(e *msg.PeerStats) {
 	c.placer.PeerStats(e)
 	if e.RTT > 0 && c.peers[e.Peer] != nil && c.step.Sites.Note(e.Peer, e.RTT) {
 		c.detached.SitesChanged()
-		c.directory.SitesChanged()
+		c.registry.SitesChanged()
 	}
 }
 

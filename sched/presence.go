@@ -31,7 +31,7 @@ func (c *Core) HasScript(id model.JobID) bool {
 
 // presenceChanged tells the parts that a peer has lost its link, is suspect, or is gone.
 func (c *Core) presenceChanged(peer string) {
-	c.directory.PresenceChanged(peer)
+	c.registry.PresenceChanged(peer)
 	if c.presence.Get(peer).Gone() {
 		c.placer.PeerGone(peer)
 	}

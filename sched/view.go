@@ -298,8 +298,8 @@ func (c *Core) Actor(id model.TaskID) (v msg.Actor, ok bool) {
 	return o.ActorView(o.State.Actor(id)), true
 }
 
-// Directory describes this peer's part in the directory.
-func (c *Core) Directory() msg.DirectoryView { return c.directory.View() }
+// Registry describes this peer's part in the registry.
+func (c *Core) Registry() msg.RegistryView { return c.registry.View() }
 
-// DirectoryWaits says what a msg.DirectoryRequest is waiting for.
-func (c *Core) DirectoryWaits(request uint64) string { return c.directory.Waits(request) }
+// RegistryWaits says what a msg.RegistryRequest is waiting for.
+func (c *Core) RegistryWaits(request uint64) string { return c.registry.Waits(request) }

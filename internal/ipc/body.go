@@ -384,8 +384,8 @@ const (
 	// RecoverEnded stands for the peers in Filters, whose provider says that their machines have
 	// ended. Only a holder of the cluster's key may say so.
 	RecoverEnded = "ended"
-	// RecoverDirectory gives no peer up. Of two directories of names, it keeps the one whose ID is in Filters.
-	RecoverDirectory = "directory"
+	// RecoverRegistry gives no peer up. Of two directories of names, it keeps the one whose ID is in Filters.
+	RecoverRegistry = "directory"
 )
 
 // WaitingJob is a detached job that cannot go on until one of Peers is back.

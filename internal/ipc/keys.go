@@ -1,7 +1,7 @@
 package ipc
 
 // QueryKeys is the operation of a Query with a KeyRequest. Its answer is a KeyAnswer. The keys are those of the
-// user of the process's job, and outlive that job. It fails with CodeNotKnownYet if the cluster's directory stays
+// user of the process's job, and outlive that job. It fails with CodeNotKnownYet if the cluster's registry stays
 // out of reach, and a change may then have been made or not. Since 0.4.0 a command may ask too, as the peer's user.
 const QueryKeys = "keys"
 

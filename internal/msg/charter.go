@@ -6,12 +6,12 @@ import (
 	"github.com/raygo/raygo/internal/replica"
 )
 
-// Directory is the envelope of every message between the directories of two peers. Exactly one of
+// Registry is the envelope of every message between the registries of two peers. Exactly one of
 // its fields is set.
-type Directory struct {
-	// Request goes from any member to the directory's leader, and Answer comes back.
-	Request *DirectoryRequest `cbor:"1,keyasint,omitempty"`
-	Answer  *DirectoryAnswer  `cbor:"2,keyasint,omitempty"`
+type Registry struct {
+	// Request goes from any member to the registry's leader, and Answer comes back.
+	Request *RegistryRequest `cbor:"1,keyasint,omitempty"`
+	Answer  *RegistryAnswer  `cbor:"2,keyasint,omitempty"`
 	// Cancel tells the leader that the sender no longer waits for the request with this ID.
 	Cancel uint64 `cbor:"3,keyasint,omitempty"`
 	// Check is the leader's question whether a job still uses a name, and Checked is the answer.
@@ -23,9 +23,9 @@ type Directory struct {
 	Lost   *NameLost   `cbor:"7,keyasint,omitempty"`
 
 	// Log carries raft's messages between voters.
-	Log *DirectoryLog `cbor:"8,keyasint,omitempty"`
-	// Status tells a linked member what the sender knows of the directory.
-	Status *DirectoryStatus `cbor:"9,keyasint,omitempty"`
+	Log *RegistryLog `cbor:"8,keyasint,omitempty"`
+	// Status tells a linked member what the sender knows of the registry.
+	Status *RegistryStatus `cbor:"9,keyasint,omitempty"`
 
 	// Releases up to 0.4.0 use fields 10 to 13.
 
@@ -33,19 +33,19 @@ type Directory struct {
 	Wakes bool `cbor:"14,keyasint,omitempty"`
 }
 
-func (*Directory) message() {}
+func (*Registry) message() {}
 
-// DirectoryLog carries a message between two voters.
-type DirectoryLog struct {
+// RegistryLog carries a message between two voters.
+type RegistryLog struct {
 	// Founding is the ID of the founding whose log this is.
 	Founding uint64 `cbor:"1,keyasint"`
 
 	Message replica.Message `cbor:"2,keyasint"`
 }
 
-// DirectoryStatus is what a peer tells the linked members about its part in the directory, on each
+// RegistryStatus is what a peer tells the linked members about its part in the registry, on each
 // new link and after each change.
-type DirectoryStatus struct {
+type RegistryStatus struct {
 	Charter Charter `cbor:"1,keyasint"`
 	// Serves is 0 unless the sender is the leader. It is another number each time that the sender
 	// becomes the leader.
@@ -58,13 +58,13 @@ type DirectoryStatus struct {
 	Temporary bool `cbor:"5,keyasint,omitempty"`
 
 	// Fence is the number of the last change in the sender's copy, and Names and Keys count what that has. All are 0
-	// without a copy. A peer sends them afresh when it meets another directory.
+	// without a copy. A peer sends them afresh when it meets another registry.
 	Fence uint64 `cbor:"6,keyasint,omitempty"`
 	Names int    `cbor:"7,keyasint,omitempty"`
 	Keys  int    `cbor:"8,keyasint,omitempty"`
 }
 
-// Standing is a peer's claim to found the directory. The highest counts, and among equals the lowest peer ID.
+// Standing is a peer's claim to found the registry. The highest counts, and among equals the lowest peer ID.
 type Standing uint8
 
 // The standings. Their numbers are on the wire.
@@ -77,7 +77,7 @@ const (
 	First
 )
 
-// Charter says which directory the cluster has, and where. Every peer stores it. It is zero until there is one.
+// Charter says which registry the cluster has, and where. Every peer stores it. It is zero until there is one.
 type Charter struct {
 	Founding Founding `cbor:"1,keyasint"`
 	// Term is the raft term of the leader that named the voters. Of two charters with the same
@@ -89,9 +89,9 @@ type Charter struct {
 	Voters []string `cbor:"4,keyasint,omitempty"`
 }
 
-// Founding identifies one beginning of the directory's log.
+// Founding identifies one beginning of the registry's log.
 type Founding struct {
-	// Generation is 0 until the directory stores something. It rises above that of each directory that this one
+	// Generation is 0 until the registry stores something. It rises above that of each registry that this one
 	// continues or replaces. A charter may have a later Generation and more Inherits than the log began with.
 	Generation uint64 `cbor:"1,keyasint,omitempty"`
 	// Peers is set by 0.3.0 only.
@@ -104,13 +104,13 @@ type Founding struct {
 	Inherits []Fence `cbor:"4,keyasint,omitempty"`
 }
 
-// IsUsed reports whether the directory is known to have stored a name or a value.
+// IsUsed reports whether the registry is known to have stored a name or a value.
 func (f Founding) IsUsed() bool { return f.Generation > 0 }
 
-// DirectoryName is the ID of a founding as people see it.
-func DirectoryName(id uint64) string { return fmt.Sprintf("%016x", id) }
+// RegistryName is the ID of a founding as people see it.
+func RegistryName(id uint64) string { return fmt.Sprintf("%016x", id) }
 
-// Fence numbers a change in a directory. Later changes have higher numbers.
+// Fence numbers a change in a registry. Later changes have higher numbers.
 type Fence struct {
 	// Founding is the ID of the founding under which the change was made.
 	Founding uint64 `cbor:"1,keyasint"`

@@ -12,8 +12,8 @@ import (
 // lists against the types that there are.
 var (
 	events = named[msg.Event](
-		&msg.DirectoryStart{}, &msg.DirectoryRequest{}, &msg.DirectoryCancel{}, &msg.DirectoryWritten{},
-		&msg.DirectoryRecover{}, &msg.DirectoryBootstrap{}, &msg.DirectoryChoice{},
+		&msg.RegistryStart{}, &msg.RegistryRequest{}, &msg.RegistryCancel{}, &msg.RegistryWritten{},
+		&msg.RegistryRecover{}, &msg.RegistryBootstrap{}, &msg.RegistryChoice{},
 		&msg.NameChecked{}, &msg.NameReport{}, &msg.ScriptRuns{},
 		&msg.JobStarted{}, &msg.JobAttached{}, &msg.JobEnded{}, &msg.ProcGone{},
 		&msg.ClassDefined{}, &msg.Submit{}, &msg.Put{}, &msg.Want{}, &msg.Borrow{},
@@ -36,7 +36,7 @@ var (
 		&msg.Assign{}, &msg.Free{}, &msg.Done{}, &msg.Yielded{}, &msg.StopTask{},
 		&msg.RecallTasks{}, &msg.Bring{}, &msg.CreditTask{}, &msg.ProcJoined{}, &msg.ProcLeft{},
 		&msg.Holds{}, &msg.Drops{}, &msg.NamedAs{}, &msg.FreeObjects{},
-		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{}, &msg.Directory{},
+		&msg.CopyObject{}, &msg.Leaving{}, &msg.RollCall{}, &msg.Present{}, &msg.Registry{},
 		&msg.Owns{}, &msg.Replica{}, &msg.Numbered{}, &msg.Committed{}, &msg.Awaits{},
 		&msg.Inventory{}, &msg.Rejoin{}, &msg.Submit{}, &msg.Put{}, &msg.Want{},
 		&msg.Borrow{}, &msg.Release{}, &msg.Cancel{}, &msg.StreamOpen{},
@@ -66,7 +66,7 @@ func kindName(typeName string) string {
 	if typeName == "Capacity" {
 		return "room"
 	}
-	return lower(typeName)
+	return lower(strings.Replace(typeName, "Registry", "Directory", 1))
 }
 
 // lower spells a Go name as transcripts do. Its first letter becomes small, so JobStarted is

@@ -9,11 +9,11 @@ import (
 
 // retired has the fields that only the recordings of earlier releases have. They are skipped.
 var retired = map[reflect.Type][]string{
-	reflect.TypeFor[msg.Bid]():             {"delay"},                               // up to version 1
-	reflect.TypeFor[msg.DirectoryStatus](): {"polls"},                               // 3
-	reflect.TypeFor[msg.Directory]():       {"poll", "polled", "waiting", "wanted"}, // 4
-	reflect.TypeFor[msg.Rejoin]():          {"round"},                               // 4
-	reflect.TypeFor[msg.PeerUp]():          {"features"},                            // 6
+	reflect.TypeFor[msg.Bid]():            {"delay"},                               // up to version 1
+	reflect.TypeFor[msg.RegistryStatus](): {"polls"},                               // 3
+	reflect.TypeFor[msg.Registry]():       {"poll", "polled", "waiting", "wanted"}, // 4
+	reflect.TypeFor[msg.Rejoin]():         {"round"},                               // 4
+	reflect.TypeFor[msg.PeerUp]():         {"features"},                            // 6
 }
 
 // skipValue consumes a value of any type.

@@ -103,7 +103,7 @@ const (
 	KindUnreserve
 	KindFetched
 	KindClassesReleased
-	KindDirectory
+	KindRegistry
 	KindVouch // no longer sent
 	KindBring
 	KindScriptRuns

@@ -64,7 +64,7 @@ var messages = [...]func() msg.Message{
 	KindFetched:     func() msg.Message { return new(msg.Fetched) },
 
 	KindClassesReleased: func() msg.Message { return new(msg.ClassesReleased) },
-	KindDirectory:       func() msg.Message { return new(msg.Directory) },
+	KindRegistry:        func() msg.Message { return new(msg.Registry) },
 	KindScriptRuns:      func() msg.Message { return new(msg.ScriptRuns) },
 	KindProceed:         func() msg.Message { return new(msg.Proceed) },
 	KindBring:           func() msg.Message { return new(msg.Bring) },

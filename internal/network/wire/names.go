@@ -5,7 +5,7 @@ import "github.com/raygo/raygo/internal/model"
 // NameStep is what a NameAsk is for.
 type NameStep uint8
 
-// The steps. Package node/internal/names has the protocol. Names are given out by the directory, a replicated table,
+// The steps. Package node/internal/names has the protocol. Names are given out by the registry, a replicated table,
 // and not by these messages.
 const (
 	NameFind NameStep = 1 // who has the name?

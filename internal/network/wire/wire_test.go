@@ -106,7 +106,7 @@ func samples() map[Kind]any {
 		},
 		KindReserved:  &msg.Reserved{Holding: msg.Holding{Group: task, Award: 3}, Refusal: "no room"},
 		KindUnreserve: &msg.Unreserve{Group: task, Award: 3},
-		KindDirectory: &msg.Directory{Request: &msg.DirectoryRequest{
+		KindRegistry: &msg.Registry{Request: &msg.RegistryRequest{
 			ID: 1, Op: msg.ClaimName, Key: msg.Key{User: "ann", Namespace: "shop", Name: "stock"}, Job: task.Job(),
 		}},
 		KindFetched:  &msg.Fetched{Task: task, Award: 3},

@@ -26,7 +26,7 @@ type Drill struct {
 	Role string
 	// Then and ThenRole are the same for a second fault, or empty. In a name they begin with "then-".
 	Then, ThenRole string
-	// Keys says that other programs use the directory's keys meanwhile. Its word is "keys".
+	// Keys says that other programs use the registry's keys meanwhile. Its word is "keys".
 	Keys bool
 	// Network is Hubs, NoRelays, or "" for a flat network with relays. Only a name chooses it.
 	Network string

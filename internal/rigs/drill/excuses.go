@@ -64,7 +64,7 @@ var (
 	excuseForeignCallRepeats = admit("a retried call of another job's actor runs twice", "learn/named-actors.md",
 		"| with retries | possibly more than once |")
 
-	excuseDirectoryUndecided = admit("a request to the directory times out", "reference/failures.md",
+	excuseRegistryUndecided = admit("a request to the directory times out", "reference/failures.md",
 		"A request to a name registry without a quorum fails with `ErrNotKnownYet`")
 )
 

@@ -22,7 +22,7 @@ type harm int
 // The harms, the least first.
 const (
 	delays harm = iota // It is over within the grace period, so no result may change.
-	stalls             // It lasts longer, but no machine is given up. Only requests to the directory may time out.
+	stalls             // It lasts longer, but no machine is given up. Only requests to the registry may time out.
 	cuts               // The victims run on, and they and the others may give each other up.
 	stops              // The victims' processes end.
 )

@@ -23,7 +23,7 @@ const (
 var writeFile = raygo.Func2(writeFileFn, light, spread)
 
 // dialers has the Dial of each peer, by its dialerKey. A simulated worker has no variables, so it asks its peer for
-// the job's directory.
+// the job's registry.
 var dialers sync.Map
 
 type dialerKey struct {

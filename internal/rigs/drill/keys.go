@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 )
 
-// Only Python has calls for the directory's keys and values. So the programs that use them here speak the
+// Only Python has calls for the registry's keys and values. So the programs that use them here speak the
 // peer's protocol themselves, and run beside the drill's program.
 
 // A scribe is a program that puts, gets and deletes one key, which nobody else changes. It ends at its first
@@ -94,10 +94,10 @@ func (r *run) checkKeys() {
 	}
 }
 
-// mayFailToAsk reports whether a request to the directory may fail for a program at some machine.
+// mayFailToAsk reports whether a request to the registry may fail for a program at some machine.
 func (r *run) mayFailToAsk(at string) bool {
 	return r.excused(excuseJobEnds, slices.Contains(r.struck(stops), at)) ||
-		r.excused(excuseDirectoryUndecided, r.lost(at) || r.mayBeUndecided())
+		r.excused(excuseRegistryUndecided, r.lost(at) || r.mayBeUndecided())
 }
 
 // withKeys calls f with the connection of a new job.

@@ -179,7 +179,7 @@ func (r *run) race() {
 func (r *run) checkNames() {
 	r.rivals.Wait()
 	for _, l := range r.lookups {
-		if l.err != nil && !r.excused(excuseDirectoryUndecided, l.at == newcomer) && !r.mayFailToAsk(l.at) {
+		if l.err != nil && !r.excused(excuseRegistryUndecided, l.at == newcomer) && !r.mayFailToAsk(l.at) {
 			r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", r.law(), l.at, l.name, l.err)
 		}
 	}

@@ -84,7 +84,7 @@ func (r *run) lostHost(u use) bool {
 	return r.lost(r.host) || (isCut && (endsWithOwner || r.lostVoters()))
 }
 
-// mayBeUndecided reports whether the directory may have been unable to answer for longer than a request waits.
+// mayBeUndecided reports whether the registry may have been unable to answer for longer than a request waits.
 func (r *run) mayBeUndecided() bool { return r.lostVoters() || len(r.struck(stalls)) > 0 }
 
 // lostHealthyPeers reports whether the job may have been left with the sick host alone.

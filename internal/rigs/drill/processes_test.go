@@ -66,7 +66,7 @@ type processes struct {
 	flags   [][]string // of each peer
 	byName  map[string]*peertest.Process
 	frozen  []string
-	// recordings is the directory for the recordings of the cores.
+	// recordings is the registry for the recordings of the cores.
 	recordings string
 }
 

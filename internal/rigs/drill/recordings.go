@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// RecordingDir returns a directory for the recordings of a cluster's cores. It is kept only if the test fails. A seed
+// RecordingDir returns a registry for the recordings of a cluster's cores. It is kept only if the test fails. A seed
 // does not fix the order of goroutines, so a recording is the only exact replay of a failure.
 func RecordingDir(t *testing.T) string {
 	t.Helper()

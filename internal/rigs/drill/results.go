@@ -10,7 +10,7 @@ import (
 // checkResults compares each answer with that of the run without a fault.
 func (r *run) checkResults(want map[string][]note) {
 	for _, n := range r.latest(noteEnded) {
-		if n.Err != "" && !r.excused(excuseDirectoryUndecided, n.is(raygo.ErrNotKnownYet) && r.mayBeUndecided()) {
+		if n.Err != "" && !r.excused(excuseRegistryUndecided, n.is(raygo.ErrNotKnownYet) && r.mayBeUndecided()) {
 			r.t.Errorf("%s: the program fails at %s: %s", r.law(), r.clock(n.Time), n.Err)
 		}
 	}
@@ -98,7 +98,7 @@ func (r *run) mayFail(u use, n note) bool {
 	case n.is(raygo.ErrActorUnavailable):
 		return r.excused(excuseForeignCallFails, r.lostWayTo(u))
 	case n.is(raygo.ErrNotKnownYet):
-		return r.excused(excuseDirectoryUndecided, u.majority && r.mayBeUndecided())
+		return r.excused(excuseRegistryUndecided, u.majority && r.mayBeUndecided())
 	case strings.Contains(n.Err, "restore the actor from its checkpoint: object lost"):
 		return r.excused(excuseCheckpointLost, r.lostTwoAtOnce())
 	case strings.Contains(n.Err, errSick.Error()):

@@ -139,7 +139,7 @@ func TestTwoClustersThatAreJoinedKeepTheirActorsUntilAPersonChooses(t *testing.T
 			t.Fatalf("the warnings are %s", warnings)
 		}
 		keep := func(id string) error {
-			q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverDirectory, Filters: []string{id}}
+			q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverRegistry, Filters: []string{id}}
 			return s.asked("a", q, new([]ipc.WaitingJob))
 		}
 		if keep("neither") == nil {

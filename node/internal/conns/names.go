@@ -95,7 +95,7 @@ func (p *Proc) claimSettled(answer model.ObjectID) {
 }
 
 // find looks up an actor by name, and answers the call if another job has it. Otherwise it reports false, and the job's
-// owner answers. Only the owner knows whether an actor of its job lives: a directory that cannot reach the job frees
+// owner answers. Only the owner knows whether an actor of its job lives: a registry that cannot reach the job frees
 // its names.
 func (p *Proc) find(ctx context.Context, task model.TaskID, o *model.Options) (answered bool) {
 	switch found, err := p.table.Names.Find(ctx, p.job, p.nameIn(o)); {
@@ -144,10 +144,10 @@ func (p *Proc) answerKeys(ctx context.Context, question uint32, r *ipc.KeyReques
 	}
 }
 
-// commandWait is how long a command waits for the directory. Unlike a job, it is not told meanwhile why it waits.
+// commandWait is how long a command waits for the registry. Unlike a job, it is not told meanwhile why it waits.
 const commandWait = 15 * time.Second
 
-// keys asks the directory as the user of the process's job. A command outside of jobs acts as the peer's user.
+// keys asks the registry as the user of the process's job. A command outside of jobs acts as the peer's user.
 func (p *Proc) keys(ctx context.Context, r *ipc.KeyRequest) (*ipc.KeyAnswer, error) {
 	t := p.table
 	if p.job != nil {

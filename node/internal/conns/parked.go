@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// A call about a name may wait long for the directory. Its caller waits for the answer, but the process's other
+// A call about a name may wait long for the registry. Its caller waits for the answer, but the process's other
 // threads must not. So the call is parked in a goroutine, and the process is read on.
 
 // maxParked bounds the parked calls of a process. With more, it is not read until the next one is answered.

@@ -20,7 +20,7 @@ import (
 // If the other voters of a job's replicated log are gone for good, the log can never have a majority
 // again, so this peer continues the job from its own copy. But that copy may be outdated: this peer may
 // have been replaced as a voter while it was away. So it first asks all other peers, and only the one
-// with the newest copy continues. The log of the directory is one of these logs, under msg.DirectoryJob.
+// with the newest copy continues. The log of the registry is one of these logs, under msg.RegistryJob.
 
 // recoverEvery is how often the waiting logs are looked at.
 const recoverEvery = time.Second
@@ -58,8 +58,8 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	logs := slices.DeleteFunc(core.Logs(), func(l sched.LogView) bool {
 		return len(l.WaitsFor) == 0 || slices.ContainsFunc(l.WaitsFor, mayReturn)
 	})
-	if d := core.Directory(); d.Orphaned {
-		logs = append(logs, sched.LogView{Job: msg.DirectoryJob, LastTerm: d.LastTerm, LastIndex: d.LastIndex})
+	if d := core.Registry(); d.Orphaned {
+		logs = append(logs, sched.LogView{Job: msg.RegistryJob, LastTerm: d.LastTerm, LastIndex: d.LastIndex})
 	}
 	return logs
 }
@@ -128,8 +128,8 @@ func (k *Keeper) judgeCopy(ctx context.Context, l *sched.LogView, peers []string
 // describeCopy answers another peer's judgeCopy or IsLost: this peer owns the job (Shown), or it votes in a
 // log of such a length (Heard), or else whatever it knows of the job. The loop is held.
 func (k *Keeper) describeCopy(id model.JobID, asker member.Caller) (*wire.ShowAnswer, error) {
-	if id == msg.DirectoryJob {
-		d := k.Loop.Core().Directory()
+	if id == msg.RegistryJob {
+		d := k.Loop.Core().Registry()
 		return &wire.ShowAnswer{
 			Shown: d.Leads, Heard: d.LastIndex > 0, LastTerm: d.LastTerm, LastIndex: d.LastIndex,
 		}, nil

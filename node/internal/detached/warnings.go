@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/model"
 )
 
-// Stuck warns of the jobs whose log is here and which have no owner, and likewise of the directory.
+// Stuck warns of the jobs whose log is here and which have no owner, and likewise of the registry.
 // The loop must not be held.
 func (k *Keeper) Stuck() (all []ipc.Warning) {
 	warn := func(format string, args ...any) {
@@ -27,7 +27,7 @@ func (k *Keeper) Stuck() (all []ipc.Warning) {
 				"returns or another is elected, at the latest when it is declared dead", l.Job, l.SilentOwner)
 		}
 	}
-	if why := k.Loop.Core().Directory().Warning; why != "" {
+	if why := k.Loop.Core().Registry().Warning; why != "" {
 		warn("new names and all keys wait: %s", why)
 	}
 	refused := k.JobLogs.AllRefused()

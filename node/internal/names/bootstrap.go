@@ -17,7 +17,7 @@ const (
 	firstLook = 200 * time.Millisecond
 )
 
-// Bootstrap is how a peer was told to find its cluster. That decides whether it may found the directory.
+// Bootstrap is how a peer was told to find its cluster. That decides whether it may found the registry.
 type Bootstrap struct {
 	// Addrs are those of --bootstrap. All peers may be given the same ones.
 	Addrs []string
@@ -31,7 +31,7 @@ type Bootstrap struct {
 	MayBeReinstalled bool
 }
 
-// meetWait returns the MeetWait of the directory's start.
+// meetWait returns the MeetWait of the registry's start.
 func (s *Service) meetWait() time.Duration {
 	switch b := &s.Bootstrap; {
 	case s.Mesh == nil:
@@ -44,7 +44,7 @@ func (s *Service) meetWait() time.Duration {
 	return 0
 }
 
-// followBootstrap tells the core where this peer's addresses lead, until it knows of a directory or may found one.
+// followBootstrap tells the core where this peer's addresses lead, until it knows of a registry or may found one.
 func (s *Service) followBootstrap(ctx context.Context) {
 	began := time.Now()
 	joining := began // when it last was
@@ -69,7 +69,7 @@ func (s *Service) followBootstrap(ctx context.Context) {
 // lookAtBootstrap finds this peer's standing, after it has run for some time. It is a first peer if one address is its
 // own and all have answered. The peer at the head of the list waits for the rest only as for any silent peer, so that
 // a cluster can begin before all its machines are there.
-func (s *Service) lookAtBootstrap(ctx context.Context, ranFor time.Duration) *msg.DirectoryBootstrap {
+func (s *Service) lookAtBootstrap(ctx context.Context, ranFor time.Duration) *msg.RegistryBootstrap {
 	b := &s.Bootstrap
 	s.Loop.Lock()
 	isPatienceOver := ranFor > msg.GiveUpAfter(s.Loop.Core().Grace())
@@ -81,7 +81,7 @@ func (s *Service) lookAtBootstrap(ctx context.Context, ranFor time.Duration) *ms
 	for i, addr := range slices.Concat(b.Addrs, b.Inviters) {
 		peers := s.Mesh.PeersAt(ctx, addr)
 		if len(peers) == 0 || slices.ContainsFunc(peers, s.isUnheard) {
-			return &msg.DirectoryBootstrap{Standing: msg.Joining, Unanswered: addr}
+			return &msg.RegistryBootstrap{Standing: msg.Joining, Unanswered: addr}
 		}
 		if !slices.Contains(peers, s.Self) {
 			continue
@@ -91,10 +91,10 @@ func (s *Service) lookAtBootstrap(ctx context.Context, ranFor time.Duration) *ms
 			break
 		}
 	}
-	return &msg.DirectoryBootstrap{Standing: standing}
+	return &msg.RegistryBootstrap{Standing: standing}
 }
 
-// isUnheard reports whether another peer may have a directory of which it cannot tell this one.
+// isUnheard reports whether another peer may have a registry of which it cannot tell this one.
 func (s *Service) isUnheard(peer string) bool {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()

@@ -19,8 +19,8 @@ import (
 	"github.com/raygo/raygo/node/internal/loop"
 )
 
-// The directory has two files in the layout of a job's log, under these IDs. The first record of each begins
-// with a line that names the directory's version.
+// The registry has two files in the layout of a job's log, under these IDs. The first record of each begins
+// with a line that names the registry's version.
 var (
 	charterFile = model.JobID{1}
 	logFile     = model.JobID{2}
@@ -33,7 +33,7 @@ var filesSubject = disk.Subject{
 	Tell: disk.TellRepeatedly,
 }
 
-// files stores what the directory asks it to, in order and outside the loop. Every write is synced, and one
+// files stores what the registry asks it to, in order and outside the loop. Every write is synced, and one
 // that fails is repeated until it works.
 type files struct {
 	device  disk.Device
@@ -46,13 +46,13 @@ type files struct {
 	// goroutine runs while it is not empty, and only that uses dir. The queue stays
 	// short: the log asks for one write at a time, and a new charter or snapshot replaces what it
 	// outdates.
-	queue []*msg.DirectoryWrite
+	queue []*msg.RegistryWrite
 	dir   *joblog.Dir // nil until the folder exists
 }
 
-// read adds what is stored to the directory's start. The other peers replace a damaged file. Files that
+// read adds what is stored to the registry's start. The other peers replace a damaged file. Files that
 // cannot be used for another reason stay as they are, and this run stores nothing.
-func (d *files) read(start *msg.DirectoryStart) {
+func (d *files) read(start *msg.RegistryStart) {
 	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -74,10 +74,10 @@ func (d *files) read(start *msg.DirectoryStart) {
 }
 
 // readFile decodes one of the two files into start.
-func (d *files) readFile(id model.JobID, start *msg.DirectoryStart) error {
+func (d *files) readFile(id model.JobID, start *msg.RegistryStart) error {
 	var first []byte
 	records, err := d.dir.ReadIf(id, func(b []byte) (err error) {
-		first, err = format.Body(d.path, b, fileKind, msg.DirectoryVersion)
+		first, err = format.Body(d.path, b, fileKind, msg.RegistryVersion)
 		return err
 	})
 	if err != nil || len(records) == 0 {
@@ -94,21 +94,21 @@ func (d *files) readFile(id model.JobID, start *msg.DirectoryStart) error {
 }
 
 // add queues a write. The loop is held.
-func (d *files) add(w *msg.DirectoryWrite) {
+func (d *files) add(w *msg.RegistryWrite) {
 	switch {
 	case d.path == "":
-		d.loop.Later(&msg.DirectoryWritten{Number: w.Number})
+		d.loop.Later(&msg.RegistryWritten{Number: w.Number})
 		return
 	case len(d.queue) == 0:
 		d.loop.Go(d.run)
 	case w.Charter != nil:
-		isCharter := func(w *msg.DirectoryWrite) bool { return w.Charter != nil }
+		isCharter := func(w *msg.RegistryWrite) bool { return w.Charter != nil }
 		if i := slices.IndexFunc(d.queue[1:], isCharter); i >= 0 {
 			d.queue[1+i] = w
 			return
 		}
 	case w.Record != nil && w.Record.Snapshot != nil:
-		isOutdated := func(w *msg.DirectoryWrite) bool { return w.Charter == nil && !w.Damaged && w.Retired == 0 }
+		isOutdated := func(w *msg.RegistryWrite) bool { return w.Charter == nil && !w.Damaged && w.Retired == 0 }
 		d.queue = d.queue[:1+len(slices.DeleteFunc(d.queue[1:], isOutdated))]
 	}
 	d.queue = append(d.queue, w)
@@ -124,7 +124,7 @@ func (d *files) run() {
 			return
 		}
 		d.loop.Turn(func() {
-			d.loop.Step(&msg.DirectoryWritten{Number: w.Number})
+			d.loop.Step(&msg.RegistryWritten{Number: w.Number})
 			d.queue = slices.Delete(d.queue, 0, 1)
 			more = len(d.queue) > 0
 		})
@@ -132,7 +132,7 @@ func (d *files) run() {
 }
 
 // store carries out a write. It gives up only when the peer stops.
-func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
+func (d *files) store(w *msg.RegistryWrite) (stored bool) {
 	for began := time.Now(); ; {
 		err := d.write(w)
 		d.monitor.Note(filesSubject, err)
@@ -140,7 +140,7 @@ func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
 			return true
 		}
 		if time.Since(began) >= disk.Patience {
-			d.loop.Do(&msg.DirectoryWritten{Number: w.Number, Fails: true})
+			d.loop.Do(&msg.RegistryWritten{Number: w.Number, Fails: true})
 		}
 		if !beat.Sleep(d.loop.Context(), disk.RetryEvery) {
 			return false
@@ -149,13 +149,13 @@ func (d *files) store(w *msg.DirectoryWrite) (stored bool) {
 }
 
 // write appends a record to the log, or replaces the log or the charter. A write with neither removes the log.
-func (d *files) write(w *msg.DirectoryWrite) (err error) {
+func (d *files) write(w *msg.RegistryWrite) (err error) {
 	defer d.monitor.Watch()()
 	isAppend := w.Record != nil && w.Record.Snapshot == nil
 	if d.dir == nil {
 		d.dir, _, err = joblog.OpenOn(d.device, d.path, true)
 	}
-	header := format.Header(fileKind, msg.DirectoryVersion)
+	header := format.Header(fileKind, msg.RegistryVersion)
 	switch {
 	case err != nil:
 		return err
@@ -168,7 +168,7 @@ func (d *files) write(w *msg.DirectoryWrite) (err error) {
 	case w.Damaged:
 		return d.dir.SetAside(logFile)
 	case w.Retired != 0:
-		name := msg.DirectoryName(w.Retired)
+		name := msg.RegistryName(w.Retired)
 		d.logger.Info("the log of a replaced name registry is kept under its ID", "folder", d.path, "id", name)
 		return d.dir.Retire(logFile, name)
 	}

@@ -13,20 +13,20 @@ import (
 	"github.com/raygo/raygo/internal/replica"
 )
 
-func reopen(path string) (*files, *msg.DirectoryStart) {
-	d, start := &files{device: disk.Real, path: path, logger: slog.New(slog.DiscardHandler)}, &msg.DirectoryStart{}
+func reopen(path string) (*files, *msg.RegistryStart) {
+	d, start := &files{device: disk.Real, path: path, logger: slog.New(slog.DiscardHandler)}, &msg.RegistryStart{}
 	d.read(start)
 	return d, start
 }
 
-func TestTheDirectorysFilesAreReadUnlessTheyAreNewer(t *testing.T) {
+func TestTheRegistrysFilesAreReadUnlessTheyAreNewer(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "directory", "local")
-	want := &msg.DirectoryStart{
+	want := &msg.RegistryStart{
 		Charter: &msg.Charter{Founding: msg.Founding{ID: 1}, Voters: []string{"a"}},
 		Records: []replica.Record{{ID: 1, Snapshot: &replica.Snapshot{State: []byte("state")}}, {ID: 1, Commit: 2}},
 	}
 	d, _ := reopen(path)
-	writes := []msg.DirectoryWrite{{Record: &want.Records[0]}, {Charter: want.Charter}, {Record: &want.Records[1]}}
+	writes := []msg.RegistryWrite{{Record: &want.Records[0]}, {Charter: want.Charter}, {Record: &want.Records[1]}}
 	for _, w := range writes {
 		if err := d.write(&w); err != nil {
 			t.Fatal(err)
@@ -37,7 +37,7 @@ func TestTheDirectorysFilesAreReadUnlessTheyAreNewer(t *testing.T) {
 		t.Fatal(diff)
 	}
 
-	if err := d.dir.Replace(logFile, format.Header(fileKind, msg.DirectoryVersion+1)); err != nil {
+	if err := d.dir.Replace(logFile, format.Header(fileKind, msg.RegistryVersion+1)); err != nil {
 		t.Fatal(err)
 	}
 	d, got = reopen(path)

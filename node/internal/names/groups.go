@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 )
 
-// A group without a name is not in the directory. Its ID says which job has it, and that job's owner is asked.
+// A group without a name is not in the registry. Its ID says which job has it, and that job's owner is asked.
 
 // watchPause is the longest pause between two questions about a placement group of another job.
 const watchPause = time.Second

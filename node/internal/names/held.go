@@ -35,7 +35,7 @@ func (s *Service) held(job model.JobID) (names []msg.ReportedName) {
 	return names
 }
 
-// reportJob lets the directory follow a job's names to its new owner and followers.
+// reportJob lets the registry follow a job's names to its new owner and followers.
 func (s *Service) reportJob(job model.JobID) {
 	if names := s.held(job); len(names) > 0 {
 		s.Loop.Later(&msg.NameReport{Names: names})
@@ -52,15 +52,15 @@ func (s *Service) logsOf(owner string) (jobs []model.JobID) {
 	return jobs
 }
 
-// LinkDown tells the directory of the logs that this peer keeps for a lost one. That owner may have died before the
-// directory heard of its followers, and its names would count as free until the next owner reports them.
+// LinkDown tells the registry of the logs that this peer keeps for a lost one. That owner may have died before the
+// registry heard of its followers, and its names would count as free until the next owner reports them.
 func (s *Service) LinkDown(peer string) {
 	if logs := s.logsOf(peer); len(logs) > 0 {
 		s.Loop.Later(&msg.NameReport{Logs: logs})
 	}
 }
 
-// reportEnd lets the directory forget a name, so that the next claim does not depend on this peer.
+// reportEnd lets the registry forget a name, so that the next claim does not depend on this peer.
 func (s *Service) reportEnd(id model.TaskID, k msg.Key) {
 	if j := s.Jobs.Get(id.Job()); j != nil && k.Name != "" && k.Namespace != "" {
 		k.User = j.User()
@@ -102,7 +102,7 @@ func (s *Service) peersOf(job model.JobID) (peers []string, hasLog bool) {
 			add(slices.Concat([]string{l.Owner, s.Self}, l.Voters, l.Joining)...)
 		}
 	}
-	if !hasLog { // The directory's leader may have given up an owner that they still follow.
+	if !hasLog { // The registry's leader may have given up an owner that they still follow.
 		add(s.Loop.Core().Followers(job)...)
 	}
 	return peers, hasLog

@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 )
 
-// surveyAfter is how long a lookup waits for the directory alone. It waits up to surveyPerPeer longer for each resting
+// surveyAfter is how long a lookup waits for the registry alone. It waits up to surveyPerPeer longer for each resting
 // link, because the tasks of a large job may all look a name up during one election.
 const surveyAfter, surveyPerPeer = 500 * time.Millisecond, 30 * time.Millisecond
 
@@ -44,7 +44,7 @@ func (s *Service) find(ctx context.Context, job model.JobID, k msg.Key) (*msg.Na
 	}
 	w, cancel := s.begin(ctx, job, whoHas(k))
 	defer cancel()
-	return w.askDirectory(msg.DirectoryRequest{Op: msg.FindName, Key: k})
+	return w.askRegistry(msg.RegistryRequest{Op: msg.FindName, Key: k})
 }
 
 // Claim reserves a name for the job of a new actor or placement group, or returns the name's holder. Between claims of
@@ -70,7 +70,7 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id model.TaskID, k msg
 	case holder == nil:
 		w, cancel := s.begin(ctx, id.Job(), whoHas(k))
 		defer cancel()
-		holder, err = w.askDirectory(msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: id.Job(), Peers: peers})
+		holder, err = w.askRegistry(msg.RegistryRequest{Op: msg.ClaimName, Key: k, Job: id.Job(), Peers: peers})
 	case holder.ID.Job() == id.Job():
 		holder = nil // The job has the name, and this peer, its owner, now tells any check of the claim.
 	}
@@ -97,7 +97,7 @@ func (s *Service) Claim(ctx context.Context, j *jobs.Job, id model.TaskID, k msg
 	}, nil
 }
 
-// endClaim returns what to tell the directory of a claim's end. The loop is held.
+// endClaim returns what to tell the registry of a claim's end. The loop is held.
 func (s *Service) endClaim(name jobName, id model.TaskID, granted bool) *msg.NameReport {
 	s.claims[name]--
 	if s.claims[name] == 0 {
@@ -106,8 +106,8 @@ func (s *Service) endClaim(name jobName, id model.TaskID, granted bool) *msg.Nam
 	return &msg.NameReport{Names: []msg.ReportedName{{Key: name.key, Holder: id, Ended: !granted}}}
 }
 
-// askDirectory makes a request about a name. While that takes long, it looks for the holder at the linked peers.
-func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
+// askRegistry makes a request about a name. While that takes long, it looks for the holder at the linked peers.
+func (w *wait) askRegistry(r msg.RegistryRequest) (*msg.NameHolder, error) {
 	found := make(chan *msg.NameHolder, 1)
 	ctx, cancel := context.WithCancel(w.ctx)
 	var surveying sync.WaitGroup
@@ -118,7 +118,7 @@ func (w *wait) askDirectory(r msg.DirectoryRequest) (*msg.NameHolder, error) {
 		pause := surveyAfter
 		for ; beat.Sleep(ctx, pause+later); pause = backoff.Next(pause, surveyAfter, explainAfter) {
 			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(r.Key)).actors()
-			if len(actors) == 1 { // Between two, only the directory can decide.
+			if len(actors) == 1 { // Between two, only the registry can decide.
 				found <- holderOf(actors)
 				return
 			}
@@ -146,7 +146,7 @@ func (s *Service) list(ctx context.Context, job model.JobID, q *wire.NameAsk) ([
 	if s.Client {
 		return w.askThroughPeer(q)
 	}
-	owners, err := w.request(msg.DirectoryRequest{Op: msg.ListOwners, Key: msg.Key{User: q.User}}, nil)
+	owners, err := w.request(msg.RegistryRequest{Op: msg.ListOwners, Key: msg.Key{User: q.User}}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -36,12 +36,12 @@ const (
 // Config is what a Service works with.
 type Config struct {
 	Self string // this peer's ID
-	// Client says that this member only asks the directory, and never keeps a part of it.
+	// Client says that this member only asks the registry, and never keeps a part of it.
 	Client bool
 	// Temporary says that its files go with its process.
 	Temporary bool
 	Bootstrap Bootstrap
-	Path      string // the folder of the directory's files; with "" there are none
+	Path      string // the folder of the registry's files; with "" there are none
 	Loop      *loop.Loop
 	Jobs      *jobs.Table
 	Mesh      *mesh.Mesh // nil for a peer that works alone
@@ -56,7 +56,7 @@ type Config struct {
 	Device disk.Device
 }
 
-// Service is one peer's client of the directory.
+// Service is one peer's client of the registry.
 type Service struct {
 	Config
 	disk *files
@@ -70,8 +70,8 @@ type Service struct {
 	// lastID is the ID of the latest request. It starts at random, so that no earlier run has used
 	// it. The loop guards this field and those below.
 	lastID uint64
-	// answers has a channel for each request that waits for the directory, by the request's ID.
-	answers map[uint64]chan *msg.DirectoryAnswer
+	// answers has a channel for each request that waits for the registry, by the request's ID.
+	answers map[uint64]chan *msg.RegistryAnswer
 	// claims counts the claims that this peer's processes have made, and that the job's owner has
 	// not answered yet. They are reported to the leader's checks, so that such a name is not given
 	// away.
@@ -95,36 +95,36 @@ func New(cfg Config) *Service {
 			"Name registry requests that failed because too few peers replied."),
 		lost: counter("raygo_names_lost_total",
 			"Actors and placement groups that were stopped because their names had been reassigned."),
-		lastID: rand.Uint64() >> 1, answers: map[uint64]chan *msg.DirectoryAnswer{}, claims: map[jobName]int{},
+		lastID: rand.Uint64() >> 1, answers: map[uint64]chan *msg.RegistryAnswer{}, claims: map[jobName]int{},
 		watched: map[msg.WatchGroup]bool{},
 	}
-	gauge := func(name, help string, of func(msg.DirectoryView) int) {
+	gauge := func(name, help string, of func(msg.RegistryView) int) {
 		cfg.Registerer.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
 			func() float64 { return float64(of(s.view())) }))
 	}
 	gauge("raygo_directory_voters", "Raft voters of the name registry, as known to this peer.",
-		func(v msg.DirectoryView) int { return len(v.Voters) })
+		func(v msg.RegistryView) int { return len(v.Voters) })
 	gauge("raygo_directory_requests", "Pending name registry requests from this peer.",
-		func(v msg.DirectoryView) int { return v.Requests })
+		func(v msg.RegistryView) int { return v.Requests })
 	gauge("raygo_directory_names", "Names in this peer's replica of the name registry.",
-		func(v msg.DirectoryView) int { return v.Names })
+		func(v msg.RegistryView) int { return v.Names })
 	gauge("raygo_directory_keys", "Keys in this peer's replica of the name registry.",
-		func(v msg.DirectoryView) int { return v.Keys })
+		func(v msg.RegistryView) int { return v.Keys })
 	gauge("raygo_directory_bytes", "Bytes of keys and values in this peer's replica of the name registry.",
-		func(v msg.DirectoryView) int { return v.Bytes })
+		func(v msg.RegistryView) int { return v.Bytes })
 	return s
 }
 
-func (s *Service) view() msg.DirectoryView {
+func (s *Service) view() msg.RegistryView {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
-	return s.Loop.Core().Directory()
+	return s.Loop.Core().Registry()
 }
 
-// Open starts the directory with what earlier runs have stored. Call it before there is a link, and after the
+// Open starts the registry with what earlier runs have stored. Call it before there is a link, and after the
 // core has the stored jobs.
 func (s *Service) Open() {
-	start := &msg.DirectoryStart{
+	start := &msg.RegistryStart{
 		Incarnation: s.Mesh.Incarnation(), Client: s.Client, Temporary: s.Temporary, MeetWait: s.meetWait(),
 	}
 	if start.MeetWait == 0 && s.Bootstrap.MayBeReinstalled {
@@ -143,19 +143,19 @@ func (s *Service) Open() {
 	})
 }
 
-// Carry does what an effect of the core means for the directory, if anything. The loop is held.
+// Carry does what an effect of the core means for the registry, if anything. The loop is held.
 func (s *Service) Carry(effect msg.Effect) {
 	switch e := effect.(type) {
-	case *msg.DirectoryAnswer:
+	case *msg.RegistryAnswer:
 		if answer := s.answers[e.ID]; answer != nil {
 			delete(s.answers, e.ID)
 			answer <- e
 		}
-	case *msg.DirectoryWrite:
+	case *msg.RegistryWrite:
 		s.disk.add(e)
-	case *msg.DirectoryFounded:
+	case *msg.RegistryFounded:
 		s.founded(e)
-	case *msg.DirectoryReplaced:
+	case *msg.RegistryReplaced:
 		s.replaced(e)
 	case *msg.NameCheck:
 		s.Loop.Later(s.check(e))
@@ -180,7 +180,7 @@ func (s *Service) Carry(effect msg.Effect) {
 	}
 }
 
-// HandOver waits until the directory does not count on this peer, which drains.
+// HandOver waits until the registry does not count on this peer, which drains.
 func (s *Service) HandOver(ctx context.Context) {
 	limit := handOverWait
 	if s.view().Orphaned { // It goes on only once the silent peers are given up.
@@ -254,10 +254,10 @@ func (w *wait) retry(try func() (obstacle string)) error {
 	}
 }
 
-// request sends a request to the directory and waits for its answer. If a holder arrives on found
+// request sends a request to the registry and waits for its answer. If a holder arrives on found
 // first, that is returned instead.
-func (w *wait) request(r msg.DirectoryRequest, found <-chan *msg.NameHolder) (*msg.DirectoryAnswer, error) {
-	answer := make(chan *msg.DirectoryAnswer, 1)
+func (w *wait) request(r msg.RegistryRequest, found <-chan *msg.NameHolder) (*msg.RegistryAnswer, error) {
+	answer := make(chan *msg.RegistryAnswer, 1)
 	w.Loop.Turn(func() {
 		w.lastID++
 		r.ID, w.answers[w.lastID] = w.lastID, answer
@@ -266,13 +266,13 @@ func (w *wait) request(r msg.DirectoryRequest, found <-chan *msg.NameHolder) (*m
 	defer w.Loop.Turn(func() {
 		if w.answers[r.ID] != nil {
 			delete(w.answers, r.ID)
-			w.Loop.Step(&msg.DirectoryCancel{ID: r.ID})
+			w.Loop.Step(&msg.RegistryCancel{ID: r.ID})
 		}
 	})
 	why := func() string {
 		w.Loop.Lock()
 		defer w.Loop.Unlock()
-		return w.Loop.Core().DirectoryWaits(r.ID)
+		return w.Loop.Core().RegistryWaits(r.ID)
 	}
 	for slow := time.After(explainAfter); ; {
 		select {
@@ -282,7 +282,7 @@ func (w *wait) request(r msg.DirectoryRequest, found <-chan *msg.NameHolder) (*m
 			}
 			return a, nil
 		case holder := <-found:
-			return &msg.DirectoryAnswer{Holder: holder}, nil
+			return &msg.RegistryAnswer{Holder: holder}, nil
 		case <-slow:
 			w.explain(why())
 		case <-w.ctx.Done():

@@ -13,7 +13,7 @@ import (
 // queue of a link. Further ones wait.
 const maxValueCalls = 8
 
-var valueOps = map[string]msg.DirectoryOp{
+var valueOps = map[string]msg.RegistryOp{
 	ipc.KeyGet: msg.GetValue, ipc.KeyHas: msg.HasValue, ipc.KeyPut: msg.PutValue, ipc.KeyAdd: msg.AddValue,
 	ipc.KeyDelete: msg.DeleteValue, ipc.KeyDeletePrefix: msg.DeletePrefix, ipc.KeyList: msg.ListKeys,
 }
@@ -27,15 +27,15 @@ func (s *Service) Keys(ctx context.Context, job model.JobID, user string, q *ipc
 		return nil, model.Fail(model.CodeRefused, "this peer has no operation %q for keys: upgrade it", q.Op)
 	}
 	k := msg.Key{Kind: msg.ValueKey, User: user, Namespace: q.Namespace, Name: q.Key}
-	a, err := s.value(ctx, job, msg.DirectoryRequest{Op: valueOps[q.Op], Key: k, Value: q.Value})
+	a, err := s.value(ctx, job, msg.RegistryRequest{Op: valueOps[q.Op], Key: k, Value: q.Value})
 	if err != nil {
 		return nil, err
 	}
 	return &ipc.KeyAnswer{Count: a.Count, Value: a.Value, Keys: a.List}, nil
 }
 
-// value sends one request about keys and values to the directory, once fewer than maxValueCalls are under way.
-func (s *Service) value(ctx context.Context, job model.JobID, r msg.DirectoryRequest) (*msg.DirectoryAnswer, error) {
+// value sends one request about keys and values to the registry, once fewer than maxValueCalls are under way.
+func (s *Service) value(ctx context.Context, job model.JobID, r msg.RegistryRequest) (*msg.RegistryAnswer, error) {
 	w, cancel := s.begin(ctx, job, fmt.Sprintf("what the name registry has under the key %q", r.Key.Name))
 	defer cancel()
 	select {

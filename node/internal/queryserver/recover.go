@@ -26,7 +26,7 @@ func (s *Server) giveUp(ctx context.Context, a *inspect.Asker, q *ipc.Query) ([]
 		return nil, model.Fail(model.CodeRefused,
 			"this member may not declare peers permanently lost: run 'raygo recover' at a peer, or with --cluster-key")
 	}
-	if q.ID == ipc.RecoverDirectory && len(q.Filters) == 1 {
+	if q.ID == ipc.RecoverRegistry && len(q.Filters) == 1 {
 		return []ipc.WaitingJob{}, s.Names.Keep(q.Filters[0])
 	}
 	peers, err := s.peersMeant(q)

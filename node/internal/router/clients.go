@@ -37,7 +37,7 @@ func (h *Handler) MayFetch(id string, k swarm.Key) bool {
 // filterClient returns the part of a client's message that the core may get, or nil. About another identity's job, a
 // client may only say that it has no part in it, which a new owner waits to hear.
 func (h *Handler) filterClient(client string, m msg.Message) msg.Message {
-	if d, ok := m.(*msg.Directory); ok {
+	if d, ok := m.(*msg.Registry); ok {
 		return ownPart(h.Mesh.CallerAt(client).User(), d, h.isUnknown)
 	}
 	if holds, ok := m.(*msg.Holds); ok {
@@ -57,11 +57,11 @@ func (h *Handler) filterClient(client string, m msg.Message) msg.Message {
 	return nil
 }
 
-// ownPart returns the part of a message to the directory of names that a client may send. It may ask and report about
-// its own user, and has no part in replicating or founding the directory. Unknown peers are removed, so that it cannot
+// ownPart returns the part of a message to the registry of names that a client may send. It may ask and report about
+// its own user, and has no part in replicating or founding the registry. Unknown peers are removed, so that it cannot
 // make this peer wait for one that does not exist.
-func ownPart(user string, m *msg.Directory, isUnknown func(peer string) bool) *msg.Directory {
-	own := &msg.Directory{Cancel: m.Cancel, Request: m.Request, Checked: m.Checked, Report: m.Report}
+func ownPart(user string, m *msg.Registry, isUnknown func(peer string) bool) *msg.Registry {
+	own := &msg.Registry{Cancel: m.Cancel, Request: m.Request, Checked: m.Checked, Report: m.Report}
 	if m.Request != nil {
 		m.Request.Key.User, m.Request.Peers = user, slices.DeleteFunc(m.Request.Peers, isUnknown)
 	}

@@ -8,16 +8,16 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-func TestAClientSpeaksToTheDirectoryOnlyForItsUser(t *testing.T) {
+func TestAClientSpeaksToTheRegistryOnlyForItsUser(t *testing.T) {
 	own, other := msg.Key{User: "ann"}, msg.Key{User: "bob"}
-	sent := &msg.Directory{
-		Request: &msg.DirectoryRequest{Key: other, Peers: []string{"known", "unknown"}},
+	sent := &msg.Registry{
+		Request: &msg.RegistryRequest{Key: other, Peers: []string{"known", "unknown"}},
 		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: other}},
 		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: other}, {Key: own}}},
-		Status:  &msg.DirectoryStatus{}, Log: &msg.DirectoryLog{}, Lost: &msg.NameLost{}, Wakes: true,
+		Status:  &msg.RegistryStatus{}, Log: &msg.RegistryLog{}, Lost: &msg.NameLost{}, Wakes: true,
 	}
-	want := &msg.Directory{
-		Request: &msg.DirectoryRequest{Key: own, Peers: []string{"known"}},
+	want := &msg.Registry{
+		Request: &msg.RegistryRequest{Key: own, Peers: []string{"known"}},
 		Checked: &msg.NameChecked{Check: msg.NameCheck{Key: own}},
 		Report:  &msg.NameReport{Names: []msg.ReportedName{{Key: own}}},
 	}

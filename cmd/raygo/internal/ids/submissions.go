@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 )
 
-// Submitted returns the ID of the job that has a submission ID, or "" if there is none. The directory decides. Lists
+// Submitted returns the ID of the job that has a submission ID, or "" if there is none. The registry decides. Lists
 // serve while it is out of reach, and for jobs of other users or of release 0.3.0.
 func Submitted(ctx context.Context, c *ask.Client, name string) string {
 	if c == nil || name == "" || Jobs.IsWhole(name) {
@@ -17,7 +17,7 @@ func Submitted(ctx context.Context, c *ask.Client, name string) string {
 	}
 	jobs, _ := ask.List[ipc.JobRow](ctx, c, ipc.Query{Op: ipc.QueryJobs, Filters: []string{"name=" + name}})
 	newest := slices.IndexFunc(jobs.Rows, func(r ipc.JobRow) bool { return r.Metadata[ipc.SubmissionKey] == name })
-	if newest < 0 && isHex(name) { // the beginning of an ID must not wait for the directory
+	if newest < 0 && isHex(name) { // the beginning of an ID must not wait for the registry
 		return ""
 	}
 	request := &ipc.KeyRequest{Op: ipc.KeyGet, Namespace: ipc.SubmissionNamespace, Key: name}

@@ -42,7 +42,7 @@ keep their names, but an actor whose name is also in the chosen registry is kill
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") {
-				return keepDirectory(cmd, s, args, keep)
+				return keepRegistry(cmd, s, args, keep)
 			}
 			c, err := s.DialCluster(cmd)
 			if err != nil {
@@ -76,7 +76,7 @@ keep their names, but an actor whose name is also in the chosen registry is kill
 	return cmd
 }
 
-func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) error {
+func keepRegistry(cmd *cobra.Command, s *cli.Flags, args []string, id string) error {
 	if len(args) == 0 || args[0] != ipc.RecoverNames {
 		return errors.New("--keep chooses a name registry: run 'raygo recover names --keep ID'")
 	}
@@ -85,7 +85,7 @@ func keepDirectory(cmd *cobra.Command, s *cli.Flags, args []string, id string) e
 		return err
 	}
 	defer c.Close()
-	q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverDirectory, Filters: []string{id}}
+	q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverRegistry, Filters: []string{id}}
 	if _, err := ask.One[[]ipc.WaitingJob](cmd.Context(), c, q); err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"testing"
@@ -61,7 +61,7 @@ func TestKilledVotersAreWaitedForUntilAPersonGivesThemUp(t *testing.T) {
 	w.run(time.Second)
 	w.end(msg.PeerDead{Refused: true}, w.machines[:2]...)
 	last.waits(time.Hour, "waits for peers p0, p1; "+recoverAdvice)
-	last.do(&msg.DirectoryRecover{})
+	last.do(&msg.RegistryRecover{})
 	last.reads("k", "1")
 }
 

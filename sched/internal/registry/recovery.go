@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"slices"
@@ -6,7 +6,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Without a majority the directory waits, as a job's log does, for as long as the disk of a missing voter may return.
+// Without a majority the registry waits, as a job's log does, for as long as the disk of a missing voter may return.
 // Then it is orphaned, and what finds the newest copy of a job's log (node/internal/detached) does so for this one,
 // and answers with a msg.Recover.
 //
@@ -17,7 +17,7 @@ import (
 const maxInherits = 16
 
 // missingVoters lists the voters out of reach: those of the charter, and those that this peer's copy waits for.
-func (d *Directory) missingVoters() []string {
+func (d *Registry) missingVoters() []string {
 	var awaited []string
 	if d.hasCopy() {
 		awaited = d.voter.log.WaitsFor()
@@ -26,7 +26,7 @@ func (d *Directory) missingVoters() []string {
 }
 
 // watchVoters has the table of presence follow the voters that this peer depends on and may never have met.
-func (d *Directory) watchVoters() {
+func (d *Registry) watchVoters() {
 	depends := d.voter != nil || len(d.requests) > 0 || len(d.votersInReach()) == 0
 	if depends && !d.isClient && d.leaderInReach().peer == "" {
 		for _, peer := range d.missingVoters() {
@@ -35,16 +35,16 @@ func (d *Directory) watchVoters() {
 	}
 }
 
-func (d *Directory) mayReturn(peer string) bool { return d.presence.Get(peer).MayReturn() }
+func (d *Registry) mayReturn(peer string) bool { return d.presence.Get(peer).MayReturn() }
 
 // hasNobodyToWaitFor reports whether there is no leader, and no missing voter will come back.
-func (d *Directory) hasNobodyToWaitFor() bool {
+func (d *Registry) hasNobodyToWaitFor() bool {
 	return d.leaderInReach().peer == "" && len(d.rivals()) == 0 && !d.isBeginning() &&
 		!slices.ContainsFunc(d.missingVoters(), d.mayReturn)
 }
 
-// isOrphaned reports whether the directory should go on at this peer, unless another has a newer copy.
-func (d *Directory) isOrphaned() bool {
+// isOrphaned reports whether the registry should go on at this peer, unless another has a newer copy.
+func (d *Registry) isOrphaned() bool {
 	if !d.hasNobodyToWaitFor() {
 		return false
 	}
@@ -57,7 +57,7 @@ func (d *Directory) isOrphaned() bool {
 
 // position says where the copy ends from which this peer could go on, or is zero. In case no copy is left, one peer
 // stands in with an empty one, which any other outranks.
-func (d *Directory) position() (term, index uint64) {
+func (d *Registry) position() (term, index uint64) {
 	if d.isClient || !d.isFounded() {
 		return 0, 0
 	}
@@ -77,8 +77,8 @@ func (d *Directory) position() (term, index uint64) {
 	return 0, 0
 }
 
-// goOn continues an orphaned directory from this peer's copy.
-func (d *Directory) goOn() {
+// goOn continues an orphaned registry from this peer's copy.
+func (d *Registry) goOn() {
 	if !d.isOrphaned() {
 		return
 	}
@@ -90,7 +90,7 @@ func (d *Directory) goOn() {
 	}
 	former := d.charter.Founding
 	if former.IsUsed() {
-		d.step.Emit(&msg.DirectoryFounded{Without: d.missingVoters(), Continued: true, Emptied: !d.hasCopy()})
+		d.step.Emit(&msg.RegistryFounded{Without: d.missingVoters(), Continued: true, Emptied: !d.hasCopy()})
 	}
 	d.begin(msg.Founding{
 		Generation: max(former.Generation, 1) + 1, // The missing voters may have used it.
@@ -104,11 +104,11 @@ func inherit(earlier []msg.Fence, more ...msg.Fence) []msg.Fence {
 	return all[:min(len(all), maxInherits)]
 }
 
-// giveUpMissing takes a person's word that the peers which the directory waits for are gone for good.
-func (d *Directory) giveUpMissing() {
+// giveUpMissing takes a person's word that the peers which the registry waits for are gone for good.
+func (d *Registry) giveUpMissing() {
 	missing := d.missingVoters()
 	if !d.isFounded() {
-		d.bootstrap = msg.DirectoryBootstrap{Standing: msg.First}
+		d.bootstrap = msg.RegistryBootstrap{Standing: msg.First}
 		missing = d.remembered
 	}
 	for _, peer := range missing {

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"fmt"
@@ -8,15 +8,15 @@ import (
 )
 
 // The peers do not vote on a founding: how they were started decides (msg.Standing). The cluster's first peer founds
-// the directory as soon as it has company or a request, and from then on it is a voter like any other. Should two
-// peers found at once, a directory that has stored nothing gives way (rivals.go).
+// the registry as soon as it has company or a request, and from then on it is a voter like any other. Should two
+// peers found at once, a registry that has stored nothing gives way (rivals.go).
 
-// founder is what decides whether this peer founds the directory. None of it matters once there is a charter.
+// founder is what decides whether this peer founds the registry. None of it matters once there is a charter.
 type founder struct {
 	// bootstrap is where the addresses lead that this peer was told to join.
-	bootstrap msg.DirectoryBootstrap
+	bootstrap msg.RegistryBootstrap
 
-	// remembered are the peers that earlier runs have met. Any of them may have a directory.
+	// remembered are the peers that earlier runs have met. Any of them may have a registry.
 	remembered []string
 
 	// meetsOne says that this peer is a first one as soon as it has a link.
@@ -26,8 +26,8 @@ type founder struct {
 	standing msg.Standing
 }
 
-// prepareFounding takes from the directory's start how this peer came to its cluster.
-func (d *Directory) prepareFounding(e *msg.DirectoryStart) {
+// prepareFounding takes from the registry's start how this peer came to its cluster.
+func (d *Registry) prepareFounding(e *msg.RegistryStart) {
 	d.remembered, d.meetsOne = e.Remembered, e.MeetsOne
 	becomeFirst := func() {
 		d.bootstrap.Standing = msg.First
@@ -41,8 +41,8 @@ func (d *Directory) prepareFounding(e *msg.DirectoryStart) {
 	}
 }
 
-// found begins the directory if there is none, and it falls to this peer.
-func (d *Directory) found() {
+// found begins the registry if there is none, and it falls to this peer.
+func (d *Registry) found() {
 	if d.isFounded() || d.isClient || d.voter != nil {
 		return
 	}
@@ -59,14 +59,14 @@ func (d *Directory) found() {
 	}
 	isWanted := len(d.links)+len(d.requests)+len(d.unreported) > 0
 	if isWanted && d.foundingObstacle() == "" {
-		d.step.Emit(&msg.DirectoryFounded{})
+		d.step.Emit(&msg.RegistryFounded{})
 		d.begin(msg.Founding{}, newState())
 	}
 }
 
 // awaitedAcquaintances lists the remembered peers that have to be heard before a founding. Every peer stores the
 // charter, so one in reach speaks for those that are given up.
-func (d *Directory) awaitedAcquaintances() (peers []string) {
+func (d *Registry) awaitedAcquaintances() (peers []string) {
 	isAlone := !slices.ContainsFunc(d.remembered, d.reaches)
 	for _, peer := range d.remembered {
 		if p := d.presence.Watch(peer); p.WaitedFor() || (isAlone && p.MayReturn()) {
@@ -76,8 +76,8 @@ func (d *Directory) awaitedAcquaintances() (peers []string) {
 	return peers
 }
 
-// foundingObstacle says why this peer does not found the directory now, or is empty.
-func (d *Directory) foundingObstacle() string {
+// foundingObstacle says why this peer does not found the registry now, or is empty.
+func (d *Registry) foundingObstacle() string {
 	const advice = "if the cluster has no name registry, run 'raygo recover names' at that peer"
 	if peers := d.awaitedAcquaintances(); len(peers) > 0 {
 		return fmt.Sprintf("peer %s reaches too few peers of its cluster, and is missing %s; %s",

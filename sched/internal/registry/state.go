@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"bytes"
@@ -30,7 +30,7 @@ type state struct {
 	names  map[msg.Key]claim
 	values map[msg.Key]value
 
-	// used is what each user has of the directory's bounds, and total is the sum over all users.
+	// used is what each user has of the registry's bounds, and total is the sum over all users.
 	used  map[string]usage
 	total usage
 
@@ -91,7 +91,7 @@ func sortedKeys[T any](m map[msg.Key]T) []msg.Key {
 func sizeOf(k msg.Key, data []byte) int { return len(k.Namespace) + len(k.Name) + len(data) }
 
 // The kinds of entry. An entry is its kind and its fields. A number is a varint, and a text or a list has its
-// length before it. All this is stored: a change needs a new msg.DirectoryVersion.
+// length before it. All this is stored: a change needs a new msg.RegistryVersion.
 const (
 	foundingEntry = iota + 1
 	ratifyEntry

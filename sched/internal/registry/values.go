@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// The bounds of the directory. A request that would pass one fails. One user may have a quarter of the first three.
+// The bounds of the registry. A request that would pass one fails. One user may have a quarter of the first three.
 const (
 	maxNames = 1 << 18
 	maxKeys  = 1 << 16
@@ -22,7 +22,7 @@ const (
 	maxList = 4 << 20
 )
 
-// roomFor returns nil if a user may add more to the directory, and otherwise the failure that names
+// roomFor returns nil if a user may add more to the registry, and otherwise the failure that names
 // the bound.
 func (s *state) roomFor(user string, more usage) *model.Failure {
 	within := func(u usage, share int) bool {
@@ -55,12 +55,12 @@ func (s *state) keysWithPrefix(prefix msg.Key) (keys []msg.Key) {
 
 // serveValue carries out a request about values, and returns its answer. A change is logged with a
 // receipt, so a request that is repeated gets the same Count and changes nothing.
-func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
+func (l *leader) serveValue(w *waiter) *msg.RegistryAnswer {
 	s, id := l.state, requestID{w.from, w.ID}
 	if count, done := s.receipts[id]; done {
-		return &msg.DirectoryAnswer{Count: count}
+		return &msg.RegistryAnswer{Count: count}
 	}
-	a := &msg.DirectoryAnswer{}
+	a := &msg.RegistryAnswer{}
 	old, exists := s.values[w.Key]
 	if exists {
 		a.Count = 1
@@ -89,7 +89,7 @@ func (l *leader) serveValue(w *waiter) *msg.DirectoryAnswer {
 			more = usage{bytes: len(w.Value) - len(old.data)}
 		}
 		if failure := s.roomFor(w.Key.User, more); failure != nil {
-			return &msg.DirectoryAnswer{Failure: failure}
+			return &msg.RegistryAnswer{Failure: failure}
 		}
 		b = b.value(w.Key, value{w.Value, msg.Fence{Founding: l.founding, Number: l.nextFence()}})
 	}
@@ -110,13 +110,13 @@ func (l *leader) deletion(keys ...msg.Key) (b entries) {
 }
 
 // listOf answers with the names of keys, or fails if they exceed maxList.
-func listOf(keys []msg.Key) *msg.DirectoryAnswer {
-	a, size := &msg.DirectoryAnswer{Count: len(keys)}, 0
+func listOf(keys []msg.Key) *msg.RegistryAnswer {
+	a, size := &msg.RegistryAnswer{Count: len(keys)}, 0
 	for _, k := range keys {
 		a.List, size = append(a.List, k.Name), size+len(k.Name)
 	}
 	if size > maxList {
-		return &msg.DirectoryAnswer{Failure: model.Fail(model.CodeQueueFull,
+		return &msg.RegistryAnswer{Failure: model.Fail(model.CodeQueueFull,
 			"the %d keys with this prefix do not fit one answer: ask for a longer prefix", len(keys))}
 	}
 	return a

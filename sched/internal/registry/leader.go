@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"slices"
@@ -35,7 +35,7 @@ type leader struct {
 // reported a name that the peer says is in use.
 type waiter struct {
 	from string
-	*msg.DirectoryRequest
+	*msg.RegistryRequest
 	reported *msg.ReportedName
 
 	// told is the reason for its wait that the asker was last told, so that it is not sent twice.
@@ -43,7 +43,7 @@ type waiter struct {
 }
 
 // lead begins and ends this peer's leaderships.
-func (d *Directory) lead() {
+func (d *Registry) lead() {
 	v := d.voter
 	if v != nil && v.log.Term() != 0 && !d.isBeginning() {
 		d.nameVoters()
@@ -64,7 +64,7 @@ func (d *Directory) lead() {
 }
 
 // nameVoters keeps the charter up to date.
-func (d *Directory) nameVoters() {
+func (d *Registry) nameVoters() {
 	voters := d.voter.voters()
 	term := d.voter.log.Term()
 	if term > d.charter.Term || (term == d.charter.Term && !slices.Equal(voters, d.charter.Voters)) {
@@ -73,17 +73,17 @@ func (d *Directory) nameVoters() {
 }
 
 // resign stops serving requests, and tells the other peers.
-func (d *Directory) resign() {
+func (d *Registry) resign() {
 	if d.leader != nil {
 		d.leader, d.dirty = nil, true
 		d.announce()
 	}
 }
 
-func (l *leader) receive(from string, m *msg.Directory) {
+func (l *leader) receive(from string, m *msg.Registry) {
 	switch {
 	case m.Request != nil:
-		l.accept(&waiter{from: from, DirectoryRequest: m.Request})
+		l.accept(&waiter{from: from, RegistryRequest: m.Request})
 	case m.Checked != nil:
 		l.checked(from, m.Checked)
 	case m.Report != nil:
@@ -108,14 +108,14 @@ func (l *leader) accept(w *waiter) {
 		l.open[w.from] = map[uint64]*waiter{}
 	}
 	l.open[w.from][w.ID] = w
-	failure := validate(w.DirectoryRequest)
+	failure := validate(w.RegistryRequest)
 	if len(l.open[w.from]) > maxRequests {
 		failure = model.Fail(model.CodeQueueFull,
 			"%d requests of peer %s wait for the name registry, which is the limit",
 			maxRequests, w.from)
 	}
 	if failure != nil {
-		l.answer(w, &msg.DirectoryAnswer{Failure: failure})
+		l.answer(w, &msg.RegistryAnswer{Failure: failure})
 		return
 	}
 	l.serve(w)
@@ -143,7 +143,7 @@ func (l *leader) postpone(w *waiter, why string) {
 	l.explain(w, why)
 }
 
-// serveEarly ratifies the directory once all peers in reach have reported, and tries the postponed requests again.
+// serveEarly ratifies the registry once all peers in reach have reported, and tries the postponed requests again.
 func (l *leader) serveEarly() {
 	if !l.state.ratified && len(l.awaited) == 0 {
 		l.change(entries{}.number(ratifyEntry))
@@ -175,7 +175,7 @@ func (l *leader) change(b entries) {
 
 // sendCommitted sends a message once all changes so far are committed. That also proves that there was no
 // newer leader.
-func (l *leader) sendCommitted(to string, m *msg.Directory) {
+func (l *leader) sendCommitted(to string, m *msg.Registry) {
 	l.d.dirty = true
 	l.log.Hold(func() {
 		if l.d.leader == l {
@@ -185,22 +185,22 @@ func (l *leader) sendCommitted(to string, m *msg.Directory) {
 }
 
 // answer closes a request, and sends its answer once all changes so far are committed.
-func (l *leader) answer(w *waiter, a *msg.DirectoryAnswer) {
+func (l *leader) answer(w *waiter, a *msg.RegistryAnswer) {
 	a.ID = w.ID
 	delete(l.open[w.from], w.ID)
-	l.sendCommitted(w.from, &msg.Directory{Answer: a})
+	l.sendCommitted(w.from, &msg.Registry{Answer: a})
 }
 
 // explain tells the sender of a request why it waits, unless that is what it was told last.
 func (l *leader) explain(w *waiter, why string) {
 	if w.reported == nil && w.told != why {
 		w.told = why
-		l.d.send(w.from, &msg.Directory{Answer: &msg.DirectoryAnswer{ID: w.ID, Waits: why}})
+		l.d.send(w.from, &msg.Registry{Answer: &msg.RegistryAnswer{ID: w.ID, Waits: why}})
 	}
 }
 
 // validate says what is wrong with a request, or is nil.
-func validate(r *msg.DirectoryRequest) *model.Failure {
+func validate(r *msg.RegistryRequest) *model.Failure {
 	isAboutValues := r.Op >= msg.GetValue
 	switch {
 	case r.Op < msg.FindName || r.Op > msg.ListKeys || isAboutValues != (r.Key.Kind == msg.ValueKey):
@@ -209,9 +209,9 @@ func validate(r *msg.DirectoryRequest) *model.Failure {
 	case !fits(r.Key):
 		return model.Fail(model.CodeRefused, "a key and a namespace may have %d bytes each, and these have %d and %d",
 			maxKey, len(r.Key.Name), len(r.Key.Namespace))
-	case len(r.Value) > msg.MaxDirectoryValue:
+	case len(r.Value) > msg.MaxRegistryValue:
 		return model.Fail(model.CodeRefused, "the value of key %q has %d bytes, and the limit is %d MiB: keep larger "+
-			"data in an object or a file", r.Key.Name, len(r.Value), msg.MaxDirectoryValue>>20)
+			"data in an object or a file", r.Key.Name, len(r.Value), msg.MaxRegistryValue>>20)
 	}
 	return nil
 }

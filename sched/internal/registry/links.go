@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ type link struct {
 	incarnation uint64
 
 	// status is the last one that came on this link, or nil.
-	status *msg.DirectoryStatus
+	status *msg.RegistryStatus
 
 	// rests says that the link has no connection. waking says that it has been sent a message since.
 	rests, waking bool
@@ -30,7 +30,7 @@ type link struct {
 }
 
 // peerUp notes a link to a peer, or a change of it.
-func (d *Directory) peerUp(e *msg.PeerUp) {
+func (d *Registry) peerUp(e *msg.PeerUp) {
 	if e.Peer == d.self {
 		return
 	}
@@ -58,7 +58,7 @@ func (d *Directory) peerUp(e *msg.PeerUp) {
 }
 
 // PresenceChanged says that a peer has lost its link, is suspect, or is gone.
-func (d *Directory) PresenceChanged(peer string) {
+func (d *Registry) PresenceChanged(peer string) {
 	if !d.running {
 		return
 	}
@@ -70,23 +70,23 @@ func (d *Directory) PresenceChanged(peer string) {
 	d.peerChanged(peer)
 }
 
-func (d *Directory) peerChanged(peer string) {
+func (d *Registry) peerChanged(peer string) {
 	d.dirty = true
 	if d.voter != nil {
 		d.voter.log.PeerChanged(peer)
 	}
 }
 
-func (d *Directory) reaches(peer string) bool { return peer == d.self || d.links[peer] != nil }
+func (d *Registry) reaches(peer string) bool { return peer == d.self || d.links[peer] != nil }
 
-// linkedPeers lists the other peers in reach that take part in the directory, sorted and without
+// linkedPeers lists the other peers in reach that take part in the registry, sorted and without
 // clients.
-func (d *Directory) linkedPeers() []string {
+func (d *Registry) linkedPeers() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.links)), func(p string) bool { return d.links[p].isClient })
 }
 
 // byAge orders peers in reach, of which this one may be one. The one that has run longest comes first.
-func (d *Directory) byAge(a, b string) int {
+func (d *Registry) byAge(a, b string) int {
 	started := func(peer string) uint64 {
 		if peer == d.self {
 			return d.incarnation
@@ -108,14 +108,14 @@ func union(a, b []string) []string {
 }
 
 // votersInReach lists those of the charter's voters to which there is a link.
-func (d *Directory) votersInReach() []string {
+func (d *Registry) votersInReach() []string {
 	return slices.DeleteFunc(slices.Clone(d.charter.Voters), func(p string) bool { return d.links[p] == nil })
 }
 
 // Needs reports whether the link to a peer must keep its connection. Voters need each other once they have stored
 // something. A peer with names or requests needs the leader, and the voters while it knows of none. So it hears of each
 // new leader at once, and a leader that gives it up has watched it. A stranger is needed until one of the two moves.
-func (d *Directory) Needs(peer string) bool {
+func (d *Registry) Needs(peer string) bool {
 	isVoter := slices.Contains(d.charter.Voters, peer)
 	if d.strangers[peer] != nil || (isVoter && d.isNamedVoter() && d.charter.Founding.IsUsed()) {
 		return true
@@ -124,12 +124,12 @@ func (d *Directory) Needs(peer string) bool {
 	return (peer == leader || (leader == "" && isVoter)) && d.isInUse()
 }
 
-func (d *Directory) isInUse() bool {
+func (d *Registry) isInUse() bool {
 	return len(d.requests)+len(d.unreported)+len(d.strangers) > 0 || (d.charter.Founding.IsUsed() && d.hasNames())
 }
 
 // seek wakes the links that this peer needs, and on which it may have missed a status.
-func (d *Directory) seek() {
+func (d *Registry) seek() {
 	if d.leaderInReach().peer != "" {
 		return
 	}
@@ -145,15 +145,15 @@ func (d *Directory) seek() {
 func (l *link) isAsleep() bool { return l.rests && !l.waking }
 
 // wake gives a resting link a connection, so that the peer sends its status if that has changed.
-func (d *Directory) wake(peer string) {
+func (d *Registry) wake(peer string) {
 	if l := d.links[peer]; l != nil && l.isAsleep() {
-		d.send(peer, &msg.Directory{Wakes: true})
+		d.send(peer, &msg.Registry{Wakes: true})
 	}
 }
 
 // send sends a message to a peer, which may be this one. Another peer has this one's present status before it. A
 // message to a peer out of reach is dropped: what was lost is repeated after the status on the next link.
-func (d *Directory) send(to string, m *msg.Directory) {
+func (d *Registry) send(to string, m *msg.Registry) {
 	switch {
 	case to == d.self:
 		d.inbox, d.dirty = append(d.inbox, m), true
@@ -163,19 +163,19 @@ func (d *Directory) send(to string, m *msg.Directory) {
 	}
 }
 
-func (d *Directory) emit(to string, m *msg.Directory) {
+func (d *Registry) emit(to string, m *msg.Registry) {
 	d.links[to].waking = true
 	d.step.Emit(&msg.Send{To: to, Msg: m})
 }
 
-// isOwedStatus reports whether a peer gets each new status at once. A new directory is worth a dial to every peer,
+// isOwedStatus reports whether a peer gets each new status at once. A new registry is worth a dial to every peer,
 // because any of them may have names that it lacks.
-func (d *Directory) isOwedStatus(l *link) bool {
+func (d *Registry) isOwedStatus(l *link) bool {
 	return !l.rests || (d.leader != nil && !d.leader.state.ratified && !l.isClient)
 }
 
 // announce notes that this peer's status has changed, and sends it to the peers that are owed it.
-func (d *Directory) announce() {
+func (d *Registry) announce() {
 	d.edition++
 	for _, peer := range slices.Sorted(maps.Keys(d.links)) {
 		if d.isOwedStatus(d.links[peer]) {
@@ -185,13 +185,13 @@ func (d *Directory) announce() {
 }
 
 // tell sends this peer's status to another, unless that has it or is out of reach.
-func (d *Directory) tell(peer string) {
+func (d *Registry) tell(peer string) {
 	if l := d.links[peer]; l != nil && l.told != d.edition {
 		d.sendStatus(peer)
 	}
 }
 
-func (d *Directory) sendStatus(peer string) {
+func (d *Registry) sendStatus(peer string) {
 	if d.isClient {
 		return
 	}
@@ -200,11 +200,11 @@ func (d *Directory) sendStatus(peer string) {
 	if d.leader != nil && !l.isClient && !d.leader.reported[peer] {
 		d.leader.awaited[peer] = true
 	}
-	d.emit(peer, &msg.Directory{Status: d.status()})
+	d.emit(peer, &msg.Registry{Status: d.status()})
 }
 
-func (d *Directory) status() *msg.DirectoryStatus {
-	s := &msg.DirectoryStatus{Charter: d.charter, Standing: d.standing, Temporary: d.isTemporary}
+func (d *Registry) status() *msg.RegistryStatus {
+	s := &msg.RegistryStatus{Charter: d.charter, Standing: d.standing, Temporary: d.isTemporary}
 	if d.leader != nil {
 		s.Serves = d.leader.leadership
 	}
@@ -219,8 +219,8 @@ func (d *Directory) status() *msg.DirectoryStatus {
 	return s
 }
 
-// hearStatus takes what a peer says of its part in the directory.
-func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
+// hearStatus takes what a peer says of its part in the registry.
+func (d *Registry) hearStatus(from string, s *msg.RegistryStatus) {
 	couldVote := d.canVote(from)
 	d.links[from].status = s
 	delete(d.serving, from)
@@ -237,8 +237,8 @@ func (d *Directory) hearStatus(from string, s *msg.DirectoryStatus) {
 	}
 }
 
-// hearFellow takes the status of a peer of this one's directory.
-func (d *Directory) hearFellow(peer string, s *msg.DirectoryStatus) {
+// hearFellow takes the status of a peer of this one's registry.
+func (d *Registry) hearFellow(peer string, s *msg.RegistryStatus) {
 	delete(d.strangers, peer)
 	d.learn(s.Charter)
 	if s.Serves != 0 && s.Charter.Term == d.charter.Term && d.reaches(peer) {

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"maps"
@@ -8,18 +8,18 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Two directories exist if two clusters are joined, or if voters return that were said to be gone for good. They are
-// never merged. A peer moves to the other directory only if that loses nothing, or if a person has chosen it. Otherwise
+// Two registries exist if two clusters are joined, or if voters return that were said to be gone for good. They are
+// never merged. A peer moves to the other registry only if that loses nothing, or if a person has chosen it. Otherwise
 // the two are rivals. A peer that knows of a rival neither leads nor follows, so no value changes and no actor loses
 // its name.
 
-// allChanges stands in a founding's Inherits for a directory that a person has decided against.
+// allChanges stands in a founding's Inherits for a registry that a person has decided against.
 const allChanges = math.MaxUint64
 
 // maxStrangers is the number of strangers above which those out of reach are forgotten.
 const maxStrangers = 1 << 12
 
-// inherited returns the last change of another directory that a founding has taken over, if it names that directory.
+// inherited returns the last change of another registry that a founding has taken over, if it names that registry.
 func inherited(f msg.Founding, from uint64) (fence uint64, isNamed bool) {
 	i := slices.IndexFunc(f.Inherits, func(last msg.Fence) bool { return last.Founding == from })
 	if i < 0 {
@@ -28,7 +28,7 @@ func inherited(f msg.Founding, from uint64) (fence uint64, isNamed bool) {
 	return f.Inherits[i].Number, true
 }
 
-// givesWay reports whether a copy of one directory, with changes up to a fence, may be dropped for another directory.
+// givesWay reports whether a copy of one registry, with changes up to a fence, may be dropped for another registry.
 // It never holds both ways.
 func givesWay(own msg.Founding, fence uint64, other msg.Founding) bool {
 	covered, _ := inherited(other, own.ID)
@@ -38,7 +38,7 @@ func givesWay(own msg.Founding, fence uint64, other msg.Founding) bool {
 }
 
 // lastFence returns the number of the last change in this peer's copy, whether committed or not.
-func (d *Directory) lastFence() uint64 {
+func (d *Registry) lastFence() uint64 {
 	if !d.hasCopy() {
 		return 0
 	}
@@ -47,9 +47,9 @@ func (d *Directory) lastFence() uint64 {
 	return max(d.voter.state.fence, rest.fence)
 }
 
-// noteUse says in the charter that the directory has something to lose. Every message follows the sender's status, so
+// noteUse says in the charter that the registry has something to lose. Every message follows the sender's status, so
 // a peer knows that before it gets the first answer.
-func (d *Directory) noteUse() {
+func (d *Registry) noteUse() {
 	if d.charter.Founding.IsUsed() || d.isBeginning() || d.lastFence() == 0 {
 		return
 	}
@@ -58,8 +58,8 @@ func (d *Directory) noteUse() {
 	d.learn(used)
 }
 
-// hearStranger takes the status of a peer of another directory. That peer gets this one's, with its present fence.
-func (d *Directory) hearStranger(peer string, s *msg.DirectoryStatus) {
+// hearStranger takes the status of a peer of another registry. That peer gets this one's, with its present fence.
+func (d *Registry) hearStranger(peer string, s *msg.RegistryStatus) {
 	before := d.strangers[peer]
 	d.strangers[peer] = s
 	d.reviewStrangers()
@@ -73,12 +73,12 @@ func (d *Directory) hearStranger(peer string, s *msg.DirectoryStatus) {
 	}
 }
 
-// reviewStrangers moves this peer to another directory if it may, and forgets the strangers that no longer matter. A
+// reviewStrangers moves this peer to another registry if it may, and forgets the strangers that no longer matter. A
 // rival out of reach still does: its jobs may have come here, and their actors would lose their names.
-func (d *Directory) reviewStrangers() {
+func (d *Registry) reviewStrangers() {
 	for _, peer := range slices.Sorted(maps.Keys(d.strangers)) {
 		switch s := d.strangers[peer]; {
-		case s == nil: // This peer has just moved to its directory.
+		case s == nil: // This peer has just moved to its registry.
 		case d.reaches(peer):
 			if d.mayMoveTo(s) {
 				d.moveTo(s.Charter)
@@ -89,19 +89,19 @@ func (d *Directory) reviewStrangers() {
 	}
 }
 
-func (d *Directory) isRival(s *msg.DirectoryStatus) bool {
+func (d *Registry) isRival(s *msg.RegistryStatus) bool {
 	return !givesWay(s.Charter.Founding, s.Fence, d.charter.Founding)
 }
 
-// rivals lists the peers of other directories that will not move to this one.
-func (d *Directory) rivals() []string {
+// rivals lists the peers of other registries that will not move to this one.
+func (d *Registry) rivals() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.strangers)), func(p string) bool {
 		return !d.isRival(d.strangers[p])
 	})
 }
 
-// mayMoveTo reports whether this peer may leave its directory for that of a stranger.
-func (d *Directory) mayMoveTo(s *msg.DirectoryStatus) bool {
+// mayMoveTo reports whether this peer may leave its registry for that of a stranger.
+func (d *Registry) mayMoveTo(s *msg.RegistryStatus) bool {
 	own := d.charter.Founding
 	covered, isSuccessor := inherited(s.Charter.Founding, own.ID)
 	stays := func(voter string) bool { return voter != d.self && d.strangers[voter] == nil }
@@ -121,22 +121,22 @@ func (d *Directory) mayMoveTo(s *msg.DirectoryStatus) bool {
 	})
 }
 
-// moveTo makes another directory this peer's.
-func (d *Directory) moveTo(c msg.Charter) {
+// moveTo makes another registry this peer's.
+func (d *Registry) moveTo(c msg.Charter) {
 	if own := d.charter.Founding; own.IsUsed() {
 		covered, _ := inherited(c.Founding, own.ID)
-		d.step.Emit(&msg.DirectoryReplaced{Chosen: covered == allChanges, Emptied: covered == 0})
+		d.step.Emit(&msg.RegistryReplaced{Chosen: covered == allChanges, Emptied: covered == 0})
 	}
 	if d.lastFence() > 0 {
-		d.dropCopy(&msg.DirectoryWrite{Retired: d.voter.founding})
+		d.dropCopy(&msg.RegistryWrite{Retired: d.voter.founding})
 	} else if d.voter != nil {
-		d.dropCopy(&msg.DirectoryWrite{})
+		d.dropCopy(&msg.RegistryWrite{})
 	}
 	d.adopt(c)
 }
 
-// choose carries out a person's choice of the directory that stays. Its charter carries the choice to all peers.
-func (d *Directory) choose(id uint64) {
+// choose carries out a person's choice of the registry that stays. Its charter carries the choice to all peers.
+func (d *Registry) choose(id uint64) {
 	var kept msg.Charter
 	var dropped []msg.Fence
 	var generation uint64
@@ -161,15 +161,15 @@ func (d *Directory) choose(id uint64) {
 	}
 }
 
-// choices describes this peer's directory and its rivals, in the order of their IDs. Each has the status of the peer
+// choices describes this peer's registry and its rivals, in the order of their IDs. Each has the status of the peer
 // with its newest copy. There are none without a rival.
-func (d *Directory) choices() (all []*msg.DirectoryStatus) {
+func (d *Registry) choices() (all []*msg.RegistryStatus) {
 	rivals := d.rivals()
 	if len(rivals) == 0 {
 		return nil
 	}
-	best := map[uint64]*msg.DirectoryStatus{d.charter.Founding.ID: d.status()}
-	consider := func(s *msg.DirectoryStatus) {
+	best := map[uint64]*msg.RegistryStatus{d.charter.Founding.ID: d.status()}
+	consider := func(s *msg.RegistryStatus) {
 		if id := s.Charter.Founding.ID; best[id] == nil || s.Fence > best[id].Fence {
 			best[id] = s
 		}

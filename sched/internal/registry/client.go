@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"maps"
@@ -24,7 +24,7 @@ type client struct {
 	// requests has this peer's requests until they are answered. Each new leader is sent them all.
 	requests map[uint64]*request
 
-	// unreported has names that came into use while there was no leader. It holds no more than a directory does.
+	// unreported has names that came into use while there was no leader. It holds no more than a registry does.
 	unreported map[msg.Key]msg.ReportedName
 }
 
@@ -43,7 +43,7 @@ type leadership struct {
 
 // request is a request of this peer that has no answer yet.
 type request struct {
-	msg.DirectoryRequest
+	msg.RegistryRequest
 
 	// waits says why the request has no answer yet, as the leader has explained it.
 	waits string
@@ -51,23 +51,23 @@ type request struct {
 
 // ask sends a request of this peer to the leader, and keeps it until it is answered. An invalid
 // request, or one too many, fails at once.
-func (d *Directory) ask(r msg.DirectoryRequest) {
+func (d *Registry) ask(r msg.RegistryRequest) {
 	failure := validate(&r)
 	if len(d.requests) >= maxRequests {
 		failure = model.Fail(model.CodeQueueFull,
 			"%d requests of this peer wait for the name registry, which is the limit", maxRequests)
 	}
 	if failure != nil {
-		d.step.Emit(&msg.DirectoryAnswer{ID: r.ID, Failure: failure})
+		d.step.Emit(&msg.RegistryAnswer{ID: r.ID, Failure: failure})
 		return
 	}
-	d.requests[r.ID] = &request{DirectoryRequest: r}
-	d.send(d.following.peer, &msg.Directory{Request: &r})
+	d.requests[r.ID] = &request{RegistryRequest: r}
+	d.send(d.following.peer, &msg.Registry{Request: &r})
 }
 
 // answered takes the leader's answer to a request. One that only says what the request waits for
 // leaves it open.
-func (d *Directory) answered(a *msg.DirectoryAnswer) {
+func (d *Registry) answered(a *msg.RegistryAnswer) {
 	switch r := d.requests[a.ID]; {
 	case r == nil:
 	case a.Waits != "":
@@ -79,7 +79,7 @@ func (d *Directory) answered(a *msg.DirectoryAnswer) {
 }
 
 // Waits says what a request is waiting for.
-func (d *Directory) Waits(id uint64) string {
+func (d *Registry) Waits(id uint64) string {
 	switch r := d.requests[id]; {
 	case d.following.peer == "":
 		return d.obstacle()
@@ -91,7 +91,7 @@ func (d *Directory) Waits(id uint64) string {
 
 // report tells the leader of names that are in use here, in parts. While there is no leader, the
 // names are kept in unreported.
-func (d *Directory) report(r *msg.NameReport) {
+func (d *Registry) report(r *msg.NameReport) {
 	if d.following.peer == "" {
 		for _, name := range r.Names {
 			switch {
@@ -104,19 +104,19 @@ func (d *Directory) report(r *msg.NameReport) {
 		return
 	}
 	for part := range slices.Chunk(r.Names, reportPart) {
-		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Names: part}})
+		d.send(d.following.peer, &msg.Registry{Report: &msg.NameReport{Names: part}})
 	}
 	for part := range slices.Chunk(r.Logs, reportPart) {
-		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Logs: part}})
+		d.send(d.following.peer, &msg.Registry{Report: &msg.NameReport{Logs: part}})
 	}
 	if r.Whole {
-		d.send(d.following.peer, &msg.Directory{Report: &msg.NameReport{Whole: true}})
+		d.send(d.following.peer, &msg.Registry{Report: &msg.NameReport{Whole: true}})
 	}
 }
 
 // leaderInReach returns the leadership of the peer that serves in the term of this peer's charter, if there is one
 // and no rival.
-func (d *Directory) leaderInReach() leadership {
+func (d *Registry) leaderInReach() leadership {
 	if len(d.rivals()) > 0 {
 		return leadership{}
 	}
@@ -131,7 +131,7 @@ func (d *Directory) leaderInReach() leadership {
 }
 
 // follow turns to a new leader, if there is one, and sends it this peer's names and open requests.
-func (d *Directory) follow() {
+func (d *Registry) follow() {
 	next := d.leaderInReach()
 	if next == d.following {
 		return
@@ -150,6 +150,6 @@ func (d *Directory) follow() {
 	for _, id := range slices.Sorted(maps.Keys(d.requests)) {
 		r := d.requests[id]
 		r.waits = ""
-		d.send(next.peer, &msg.Directory{Request: &r.DirectoryRequest})
+		d.send(next.peer, &msg.Registry{Request: &r.RegistryRequest})
 	}
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/raygo/raygo/internal/replica"
 )
 
-// What a peer and its part of the directory say to each other. Package sched/internal/directory has the design.
+// What a peer and its part of the registry say to each other. Package sched/internal/registry has the design.
 
-// DirectoryVersion is the version of what the directory stores, and of the meaning of its log's entries.
-const DirectoryVersion = 1
+// RegistryVersion is the version of what the registry stores, and of the meaning of its log's entries.
+const RegistryVersion = 1
 
-// MaxDirectoryValue bounds the bytes of one value in the directory.
-const MaxDirectoryValue = 4 << 20
+// MaxRegistryValue bounds the bytes of one value in the registry.
+const MaxRegistryValue = 4 << 20
 
-// DirectoryJob stands for the directory where its log is recovered as a job's is. No job has this ID.
-var DirectoryJob = model.JobID{}
+// RegistryJob stands for the registry where its log is recovered as a job's is. No job has this ID.
+var RegistryJob = model.JobID{}
 
 // KeyKind keeps the names of actors, the names of placement groups and the keys of values apart.
 type KeyKind uint8
@@ -28,7 +28,7 @@ const (
 	ValueKey
 )
 
-// Key is a name in the directory, or the key of a value.
+// Key is a name in the registry, or the key of a value.
 type Key struct {
 	Kind      KeyKind `cbor:"1,keyasint,omitempty"`
 	User      string  `cbor:"2,keyasint,omitempty"`
@@ -36,31 +36,31 @@ type Key struct {
 	Name      string  `cbor:"4,keyasint,omitempty"`
 }
 
-// DirectoryOp is what a DirectoryRequest asks for.
-type DirectoryOp uint8
+// RegistryOp is what a RegistryRequest asks for.
+type RegistryOp uint8
 
 // The operations. Their numbers are on the wire.
 const (
-	FindName     DirectoryOp = iota + 1 // The answer has the Holder, if there is one.
-	ClaimName                           // The same. Without a Holder, the name is the job's now.
-	ListOwners                          // The List has the peers that own the jobs with the user's names.
-	GetValue                            // Count is 1 if the key has a Value.
-	HasValue                            // The same, without the Value.
-	PutValue                            // Count is 1 if the key had a value.
-	AddValue                            // The same, but that value stays.
-	AdoptValue                          // AddValue, from a directory of 0.3.0 that has given way.
-	DeleteValue                         // Count is the number of keys that were deleted.
-	DeletePrefix                        // The same, for all keys that begin with the Name.
-	ListKeys                            // The List has the keys that begin with the Name.
+	FindName     RegistryOp = iota + 1 // The answer has the Holder, if there is one.
+	ClaimName                          // The same. Without a Holder, the name is the job's now.
+	ListOwners                         // The List has the peers that own the jobs with the user's names.
+	GetValue                           // Count is 1 if the key has a Value.
+	HasValue                           // The same, without the Value.
+	PutValue                           // Count is 1 if the key had a value.
+	AddValue                           // The same, but that value stays.
+	AdoptValue                         // AddValue, from a registry of 0.3.0 that has given way.
+	DeleteValue                        // Count is the number of keys that were deleted.
+	DeletePrefix                       // The same, for all keys that begin with the Name.
+	ListKeys                           // The List has the keys that begin with the Name.
 )
 
-// DirectoryRequest asks the directory. It is repeated until there is a DirectoryAnswer or a DirectoryCancel,
+// RegistryRequest asks the registry. It is repeated until there is a RegistryAnswer or a RegistryCancel,
 // and takes effect once.
-type DirectoryRequest struct {
+type RegistryRequest struct {
 	// ID is unique among all requests of this peer, including those of its earlier runs.
-	ID  uint64      `cbor:"1,keyasint"`
-	Op  DirectoryOp `cbor:"2,keyasint"`
-	Key Key         `cbor:"3,keyasint"`
+	ID  uint64     `cbor:"1,keyasint"`
+	Op  RegistryOp `cbor:"2,keyasint"`
+	Key Key        `cbor:"3,keyasint"`
 	// Job is the job that claims the name. Only ClaimName sets it.
 	Job model.JobID `cbor:"4,keyasint,omitempty"`
 	// Peers are the owner of that job and the peers that keep its log.
@@ -68,8 +68,8 @@ type DirectoryRequest struct {
 	Value []byte   `cbor:"6,keyasint,omitempty"`
 }
 
-// DirectoryAnswer answers a DirectoryRequest.
-type DirectoryAnswer struct {
+// RegistryAnswer answers a RegistryRequest.
+type RegistryAnswer struct {
 	ID     uint64      `cbor:"1,keyasint"`
 	Holder *NameHolder `cbor:"2,keyasint,omitempty"`
 	// Fence is the fencing number of a claim that was granted. Later claims have higher numbers.
@@ -90,8 +90,8 @@ type NameHolder struct {
 	Meta      []byte       `cbor:"3,keyasint,omitempty"`
 }
 
-// DirectoryCancel gives a request up. It may still take effect.
-type DirectoryCancel struct{ ID uint64 }
+// RegistryCancel gives a request up. It may still take effect.
+type RegistryCancel struct{ ID uint64 }
 
 // NameCheck is the leader's question to a peer whether a job still uses a name. Only the job's
 // owner knows that. The answer is a NameChecked.
@@ -117,7 +117,7 @@ type NameChecked struct {
 	Peers []string `cbor:"6,keyasint,omitempty"`
 }
 
-// NameReport tells the directory of names in use. It has no answer but NameLost.
+// NameReport tells the registry of names in use. It has no answer but NameLost.
 type NameReport struct {
 	Names []ReportedName `cbor:"1,keyasint,omitempty"`
 
@@ -148,12 +148,12 @@ type NameLost struct {
 	Fence uint64       `cbor:"3,keyasint"`
 }
 
-// DirectoryStart makes this peer take part in the directory. It must come before any PeerUp.
-type DirectoryStart struct {
+// RegistryStart makes this peer take part in the registry. It must come before any PeerUp.
+type RegistryStart struct {
 	// Incarnation identifies this run of the peer's process, as in PeerUp.
 	Incarnation uint64
 
-	// Client says that this peer only asks the directory, and never keeps it.
+	// Client says that this peer only asks the registry, and never keeps it.
 	Client bool
 
 	// Temporary says that this peer's files go with its process.
@@ -163,7 +163,7 @@ type DirectoryStart struct {
 	Remembered []string
 
 	// MeetWait is how long this peer looks for others before it counts as the First. Below zero it was told to join
-	// some, and a DirectoryBootstrap gives its Standing.
+	// some, and a RegistryBootstrap gives its Standing.
 	MeetWait time.Duration
 	// MeetsOne says that this wait ends with the first link.
 	MeetsOne bool
@@ -173,20 +173,20 @@ type DirectoryStart struct {
 	Charter *Charter
 	Records []replica.Record
 
-	// Unreadable says why stored files cannot be used, or is "". The peer then only asks the directory, like a client.
+	// Unreadable says why stored files cannot be used, or is "". The peer then only asks the registry, like a client.
 	Unreadable string
 }
 
-// DirectoryBootstrap says where the addresses lead that this peer was told to join.
-type DirectoryBootstrap struct {
+// RegistryBootstrap says where the addresses lead that this peer was told to join.
+type RegistryBootstrap struct {
 	Standing Standing
 	// Unanswered is one of them at which no member has answered, or "".
 	Unanswered string
 }
 
-// DirectoryWrite asks for one change on disk, synced and in order. The answer is DirectoryWritten. With neither
+// RegistryWrite asks for one change on disk, synced and in order. The answer is RegistryWritten. With neither
 // a charter nor a record, it deletes the log.
-type DirectoryWrite struct {
+type RegistryWrite struct {
 	Number  uint64
 	Charter *Charter
 	Record  *replica.Record
@@ -195,21 +195,21 @@ type DirectoryWrite struct {
 	Retired uint64
 }
 
-// DirectoryWritten answers DirectoryWrite.
-type DirectoryWritten struct {
+// RegistryWritten answers RegistryWrite.
+type RegistryWritten struct {
 	Number uint64
 	// Fails says instead that the write has failed for some time, and is still being tried.
 	Fails bool
 }
 
-// DirectoryRecover passes on an operator's statement that the peers out of reach are gone for good.
-type DirectoryRecover struct{}
+// RegistryRecover passes on an operator's statement that the peers out of reach are gone for good.
+type RegistryRecover struct{}
 
-// DirectoryChoice passes on an operator's choice among a DirectoryView's Choices.
-type DirectoryChoice struct{ Keep uint64 }
+// RegistryChoice passes on an operator's choice among a RegistryView's Choices.
+type RegistryChoice struct{ Keep uint64 }
 
-// DirectoryFounded says that this peer has begun a directory.
-type DirectoryFounded struct {
+// RegistryFounded says that this peer has begun a registry.
+type RegistryFounded struct {
 	// Continued says that it succeeds one that has lost its majority. Without are the voters that it goes on without.
 	Continued bool
 	Without   []string
@@ -218,12 +218,12 @@ type DirectoryFounded struct {
 	Emptied bool
 }
 
-// DirectoryReplaced says that this peer has left a directory that was in use: for the one that a person has Chosen, or
+// RegistryReplaced says that this peer has left a registry that was in use: for the one that a person has Chosen, or
 // else for its successor, which may be Emptied.
-type DirectoryReplaced struct{ Chosen, Emptied bool }
+type RegistryReplaced struct{ Chosen, Emptied bool }
 
-// DirectoryView describes one peer's part in the directory.
-type DirectoryView struct {
+// RegistryView describes one peer's part in the registry.
+type RegistryView struct {
 	// Leader is empty if none is in reach. Voters are the last ones that this peer has heard of.
 	Leader string
 	Voters []string
@@ -234,7 +234,7 @@ type DirectoryView struct {
 
 	// Warning says why names wait, if an operator should know.
 	Warning string
-	// Choices are the IDs of the directories among which a person has to choose.
+	// Choices are the IDs of the registries among which a person has to choose.
 	Choices []uint64
 
 	// Orphaned says that no missing voter will return. A Recover is due unless another peer Leads, or has a copy that
@@ -245,40 +245,40 @@ type DirectoryView struct {
 	// Requests counts this peer's requests that have no answer yet.
 	Requests int
 
-	// Names, Keys and Bytes measure this peer's copy of the directory. They are 0 if it has none.
+	// Names, Keys and Bytes measure this peer's copy of the registry. They are 0 if it has none.
 	Names, Keys, Bytes int
 }
 
-// DirectoryEvent is an event for the directory alone.
-type DirectoryEvent interface {
+// RegistryEvent is an event for the registry alone.
+type RegistryEvent interface {
 	Event
-	directory()
+	registry()
 }
 
-func (*DirectoryStart) event()     {}
-func (*DirectoryRequest) event()   {}
-func (*DirectoryCancel) event()    {}
-func (*DirectoryWritten) event()   {}
-func (*DirectoryRecover) event()   {}
-func (*DirectoryBootstrap) event() {}
-func (*DirectoryChoice) event()    {}
-func (*NameChecked) event()        {}
-func (*NameReport) event()         {}
+func (*RegistryStart) event()     {}
+func (*RegistryRequest) event()   {}
+func (*RegistryCancel) event()    {}
+func (*RegistryWritten) event()   {}
+func (*RegistryRecover) event()   {}
+func (*RegistryBootstrap) event() {}
+func (*RegistryChoice) event()    {}
+func (*NameChecked) event()       {}
+func (*NameReport) event()        {}
 
-func (*DirectoryStart) directory()     {}
-func (*DirectoryRequest) directory()   {}
-func (*DirectoryCancel) directory()    {}
-func (*DirectoryWritten) directory()   {}
-func (*DirectoryRecover) directory()   {}
-func (*DirectoryBootstrap) directory() {}
-func (*DirectoryChoice) directory()    {}
-func (*NameChecked) directory()        {}
-func (*NameReport) directory()         {}
+func (*RegistryStart) registry()     {}
+func (*RegistryRequest) registry()   {}
+func (*RegistryCancel) registry()    {}
+func (*RegistryWritten) registry()   {}
+func (*RegistryRecover) registry()   {}
+func (*RegistryBootstrap) registry() {}
+func (*RegistryChoice) registry()    {}
+func (*NameChecked) registry()       {}
+func (*NameReport) registry()        {}
 
-func (*DirectoryAnswer) effect()   {}
-func (*DirectoryWrite) effect()    {}
-func (*DirectoryFounded) effect()  {}
-func (*DirectoryReplaced) effect() {}
-func (*NameCheck) effect()         {}
-func (*NameLost) effect()          {}
-func (*ReportNames) effect()       {}
+func (*RegistryAnswer) effect()   {}
+func (*RegistryWrite) effect()    {}
+func (*RegistryFounded) effect()  {}
+func (*RegistryReplaced) effect() {}
+func (*NameCheck) effect()        {}
+func (*NameLost) effect()         {}
+func (*ReportNames) effect()      {}

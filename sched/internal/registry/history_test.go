@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ var register = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, output any) (bool, any) {
 		before := state.(string)
-		r := input.(msg.DirectoryRequest)
+		r := input.(msg.RegistryRequest)
 		after := before
 		switch {
 		case r.Op == msg.DeleteValue:
@@ -29,7 +29,7 @@ var register = porcupine.Model{
 		case r.Op == msg.PutValue, r.Op == msg.AddValue && before == "":
 			after = string(r.Value)
 		}
-		a, isAnswered := output.(*msg.DirectoryAnswer)
+		a, isAnswered := output.(*msg.RegistryAnswer)
 		if !isAnswered {
 			return true, after
 		}
@@ -47,13 +47,13 @@ func (p *programs) useKey(m *machine) {
 		}
 	}
 	key := keys[p.rand.IntN(len(keys))]
-	ops := []msg.DirectoryOp{msg.GetValue, msg.GetValue, msg.PutValue, msg.AddValue, msg.DeleteValue}
-	r := msg.DirectoryRequest{Op: ops[p.rand.IntN(len(ops))], Key: valueKey(key), Value: fmt.Append(nil, p.number())}
+	ops := []msg.RegistryOp{msg.GetValue, msg.GetValue, msg.PutValue, msg.AddValue, msg.DeleteValue}
+	r := msg.RegistryRequest{Op: ops[p.rand.IntN(len(ops))], Key: valueKey(key), Value: fmt.Append(nil, p.number())}
 	i := len(p.history[key])
 	call := porcupine.Operation{Input: r, Call: p.clock.Now.UnixNano(), Return: math.MaxInt64}
 	p.history[key] = append(p.history[key], call)
 	p.open[key]++
-	m.do(m.request(r, func(a *msg.DirectoryAnswer) {
+	m.do(m.request(r, func(a *msg.RegistryAnswer) {
 		p.open[key]--
 		p.history[key][i].Output = a
 		p.history[key][i].Return = p.clock.Now.UnixNano()

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"slices"
@@ -16,9 +16,9 @@ const wantedVoters = 3
 // it during a change of members, and a hand-over that fails stops the log for seconds.
 const steadyTime = 200 * time.Millisecond
 
-// voter is this peer's copy of the directory. It is the replica.Host of its log.
+// voter is this peer's copy of the registry. It is the replica.Host of its log.
 type voter struct {
-	d *Directory
+	d *Registry
 
 	// founding is the ID of the founding that this copy belongs to.
 	founding uint64
@@ -38,15 +38,15 @@ type voter struct {
 }
 
 // hasCopy reports whether this peer has a copy that has had its first snapshot.
-func (d *Directory) hasCopy() bool {
+func (d *Registry) hasCopy() bool {
 	return d.voter != nil && d.voter.state.founding.ID != 0 && d.voter.log.Err() == nil
 }
 
 // votes reports whether this peer is a voter by its own copy.
-func (d *Directory) votes() bool { return d.hasCopy() && slices.Contains(d.voter.voters(), d.self) }
+func (d *Registry) votes() bool { return d.hasCopy() && slices.Contains(d.voter.voters(), d.self) }
 
-// isBeginning reports whether this peer has begun a directory whose log is not on disk yet.
-func (d *Directory) isBeginning() bool {
+// isBeginning reports whether this peer has begun a registry whose log is not on disk yet.
+func (d *Registry) isBeginning() bool {
 	return d.voter != nil && d.voter.founding != d.charter.Founding.ID
 }
 
@@ -59,7 +59,7 @@ func (v *voter) keep(log *replica.Log) {
 }
 
 // begin starts a log from a state, with this peer as its only voter. It gives the founding its ID.
-func (d *Directory) begin(f msg.Founding, s *state) {
+func (d *Registry) begin(f msg.Founding, s *state) {
 	f.ID = d.rand.Uint64() | 1
 	s.founding = f
 	s.ratified = false
@@ -69,7 +69,7 @@ func (d *Directory) begin(f msg.Founding, s *state) {
 
 // restore makes this peer's copy from the records that an earlier run has stored. If that run ended between writing
 // the copy and the charter, the copy counts: it is what can be lost.
-func (d *Directory) restore(records []replica.Record) {
+func (d *Registry) restore(records []replica.Record) {
 	v := &voter{d: d, state: newState()}
 	v.keep(replica.Restore(v, records))
 	v.founding = v.state.founding.ID
@@ -79,14 +79,14 @@ func (d *Directory) restore(records []replica.Record) {
 }
 
 // dropCopy ends this peer's copy of the log. The write says what becomes of its file.
-func (d *Directory) dropCopy(w *msg.DirectoryWrite) {
+func (d *Registry) dropCopy(w *msg.RegistryWrite) {
 	d.voter = nil
 	d.write(w)
 	d.resign()
 }
 
 // hearLog passes a message of the replicated log to this peer's copy. An invitation makes a copy first.
-func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
+func (d *Registry) hearLog(from string, m *msg.RegistryLog) {
 	isOwn := m.Founding == d.charter.Founding.ID && !d.isBeginning()
 	if isOwn && m.Message.Invites && (d.voter == nil || d.voter.log.Replaces(&m.Message)) {
 		v := &voter{d: d, founding: m.Founding, state: newState()}
@@ -95,11 +95,11 @@ func (d *Directory) hearLog(from string, m *msg.DirectoryLog) {
 	if isOwn && d.voter != nil {
 		d.voter.log.Receive(from, &m.Message)
 	} else if refusal := m.Message.Refusal(); refusal != nil && !d.isBeginning() {
-		d.send(from, &msg.Directory{Log: &msg.DirectoryLog{Founding: m.Founding, Message: *refusal}})
+		d.send(from, &msg.Registry{Log: &msg.RegistryLog{Founding: m.Founding, Message: *refusal}})
 	}
 }
 
-// isLeftBehind reports whether the directory serves without this copy, and none of those is left who could say so.
+// isLeftBehind reports whether the registry serves without this copy, and none of those is left who could say so.
 func (v *voter) isLeftBehind() bool {
 	d := v.d
 	if len(d.serving) == 0 || d.isNamedVoter() || !d.hasCopy() || v.log.CanCommit() {
@@ -119,7 +119,7 @@ func (v *voter) run() {
 		v.log.Dismiss()
 	}
 	if err := v.log.Err(); err != nil {
-		d.dropCopy(&msg.DirectoryWrite{Damaged: replica.IsDamage(err)})
+		d.dropCopy(&msg.RegistryWrite{Damaged: replica.IsDamage(err)})
 		return
 	}
 	if heir := v.heir(); heir != "" {
@@ -142,13 +142,13 @@ func (v *voter) preferNearVoter() bool {
 }
 
 // SitesChanged says that Step.Sites has changed.
-func (d *Directory) SitesChanged() {
+func (d *Registry) SitesChanged() {
 	if d.hasCopy() && d.voter.preferNearVoter() {
 		d.dirty = true
 	}
 }
 
-func (d *Directory) drains(peer string) bool { return d.step.Drains.Has(peer) }
+func (d *Registry) drains(peer string) bool { return d.step.Drains.Has(peer) }
 
 // heir names a voter that should lead in this one's place, because it is likelier to stay.
 func (v *voter) heir() string {
@@ -174,7 +174,7 @@ func (v *voter) voters() (peers []string) {
 	return peers
 }
 
-// absentHealth is the health that a job's log gives a peer out of reach, with two exceptions. The directory loses
+// absentHealth is the health that a job's log gives a peer out of reach, with two exceptions. The registry loses
 // nothing by a change of leader, so a majority does not wait for a suspect. And a word may be wrong, so the survivor of
 // two goes on by it under a new founding (recovery.go).
 func absentHealth(p msg.Presence) replica.Health {
@@ -201,7 +201,7 @@ func (v *voter) Health(peer string) replica.Health {
 }
 
 // canVote reports whether a peer in reach could be made a voter. Two temporary ones would take the majority with them.
-func (d *Directory) canVote(peer string) bool {
+func (d *Registry) canVote(peer string) bool {
 	l := d.links[peer]
 	if l.status == nil { // Any other is about to send one.
 		return !d.drains(peer) && l.rests
@@ -223,12 +223,12 @@ func (v *voter) Candidates() []string {
 
 // Send implements replica.Host.
 func (v *voter) Send(peer string, m *replica.Message) {
-	v.d.send(peer, &msg.Directory{Log: &msg.DirectoryLog{Founding: v.founding, Message: *m}})
+	v.d.send(peer, &msg.Registry{Log: &msg.RegistryLog{Founding: v.founding, Message: *m}})
 }
 
 // Write implements replica.Host.
 func (v *voter) Write(r *replica.Record) bool {
-	v.write = v.d.write(&msg.DirectoryWrite{Record: r})
+	v.write = v.d.write(&msg.RegistryWrite{Record: r})
 	return false
 }
 
@@ -241,7 +241,7 @@ func (v *voter) Apply(entries []byte) error { return v.state.apply(entries) }
 // Snapshot implements replica.Host.
 func (v *voter) Snapshot() []byte { return v.state.snapshot() }
 
-// Lead implements replica.Host. Directory.lead does the rest, after each run of the log.
+// Lead implements replica.Host. Registry.lead does the rest, after each run of the log.
 func (v *voter) Lead() { v.MembersChanged() }
 
 // MembersChanged implements replica.Host.

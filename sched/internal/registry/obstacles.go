@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 const recoverAdvice = "if the missing peers are permanently lost, run 'raygo recover names'"
 
 // obstacle says why this peer has no leader, and what a person can do about it.
-func (d *Directory) obstacle() string {
+func (d *Registry) obstacle() string {
 	awaited := d.awaitedVoters()
 	switch {
 	case d.unreadable != "":
@@ -36,14 +36,14 @@ func (d *Directory) obstacle() string {
 }
 
 // awaitedVoters lists the missing voters that may return, sorted.
-func (d *Directory) awaitedVoters() []string {
+func (d *Registry) awaitedVoters() []string {
 	awaited := slices.DeleteFunc(d.missingVoters(), func(p string) bool { return !d.mayReturn(p) })
 	slices.Sort(awaited)
 	return awaited
 }
 
 // warning is the obstacle if an operator should know of it. Whoever has never used a name need not.
-func (d *Directory) warning() string {
+func (d *Registry) warning() string {
 	if d.leaderInReach().peer != "" {
 		return ""
 	}
@@ -54,10 +54,10 @@ func (d *Directory) warning() string {
 	return ""
 }
 
-func (d *Directory) describeChoices() string {
+func (d *Registry) describeChoices() string {
 	var each []string
 	for _, s := range d.choices() {
-		text := fmt.Sprintf("%s at %s", msg.DirectoryName(s.Charter.Founding.ID), some(s.Charter.Voters))
+		text := fmt.Sprintf("%s at %s", msg.RegistryName(s.Charter.Founding.ID), some(s.Charter.Voters))
 		if s.Fence > 0 {
 			text += fmt.Sprintf(" (names: %d, keys: %d)", s.Names, s.Keys)
 		}

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"slices"
@@ -8,9 +8,9 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// What the programs on a world's machines ask of the directory.
+// What the programs on a world's machines ask of the registry.
 
-func (m *machine) request(r msg.DirectoryRequest, then func(*msg.DirectoryAnswer)) msg.Event {
+func (m *machine) request(r msg.RegistryRequest, then func(*msg.RegistryAnswer)) msg.Event {
 	r.ID = m.w.number()
 	m.waiting[r.ID] = then
 	return &r
@@ -22,8 +22,8 @@ func valueKey(key string) msg.Key { return msg.Key{Kind: msg.ValueKey, User: "an
 // getOrCreate claims a name as a program does. It calls then with the actor that has it.
 func (m *machine) getOrCreate(k msg.Key, then func(actor model.TaskID, created bool)) {
 	m.claims[k]++
-	r := msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: m.job, Peers: []string{m.id}}
-	m.do(m.request(r, func(a *msg.DirectoryAnswer) {
+	r := msg.RegistryRequest{Op: msg.ClaimName, Key: k, Job: m.job, Peers: []string{m.id}}
+	m.do(m.request(r, func(a *msg.RegistryAnswer) {
 		if a.Holder != nil {
 			m.claims[k]--
 			then(a.Holder.ID, false)
@@ -54,22 +54,22 @@ func (w *world) holders(k msg.Key) []*machine {
 }
 
 // try makes a request and waits so long for its answer. Without one it gives up, and says why.
-func (m *machine) try(r msg.DirectoryRequest, within time.Duration) (answer *msg.DirectoryAnswer, why string) {
-	request := m.request(r, func(a *msg.DirectoryAnswer) { answer = a })
+func (m *machine) try(r msg.RegistryRequest, within time.Duration) (answer *msg.RegistryAnswer, why string) {
+	request := m.request(r, func(a *msg.RegistryAnswer) { answer = a })
 	id := m.w.numbers
 	m.do(request)
 	for ; within > 0 && answer == nil; within -= 50 * time.Millisecond {
 		m.w.run(50 * time.Millisecond)
 	}
 	why = m.d.Waits(id)
-	m.do(&msg.DirectoryCancel{ID: id})
+	m.do(&msg.RegistryCancel{ID: id})
 	return answer, why
 }
 
 // ask is try for a request that needs no more than an election.
-func (m *machine) ask(op msg.DirectoryOp, k msg.Key, value string) *msg.DirectoryAnswer {
+func (m *machine) ask(op msg.RegistryOp, k msg.Key, value string) *msg.RegistryAnswer {
 	m.w.t.Helper()
-	a, why := m.try(msg.DirectoryRequest{Op: op, Key: k, Value: []byte(value)}, 10*time.Second)
+	a, why := m.try(msg.RegistryRequest{Op: op, Key: k, Value: []byte(value)}, 10*time.Second)
 	if a == nil {
 		m.w.t.Fatalf("%s has no answer: %s", m.id, why)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/node/internal/names"
 )
 
-// openNames makes the client of the directory. Each cluster has a folder, since a peer may move to another.
+// openNames makes the client of the registry. Each cluster has a folder, since a peer may move to another.
 func (n *Node) openNames() {
 	cfg := names.Config{
 		Self: n.self.ID, Client: n.cfg.Client, Temporary: n.dir.Private, Bootstrap: n.bootstrap(),

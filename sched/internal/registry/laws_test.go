@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"flag"
@@ -122,9 +122,9 @@ var allFaults = []faults{
 	}},
 }
 
-// TestLaws holds the directory to these laws, while programs at all peers use it under faults:
+// TestLaws holds the registry to these laws, while programs at all peers use it under faults:
 //
-//  1. One directory is founded. Any later generation inherits from it.
+//  1. One registry is founded. Any later generation inherits from it.
 //  2. No two living actors have one name, unless the first one's peer was given up. Then the one with the
 //     earlier claim ends.
 //  3. The history of puts, gets and deletes is linearizable, unless most voters were lost for good.
@@ -157,7 +157,7 @@ func TestASeedGivesTheSameRunTwice(t *testing.T) {
 	}
 }
 
-// programs use the directory, and check each answer.
+// programs use the registry, and check each answer.
 type programs struct {
 	*world
 	faults

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"fmt"
@@ -61,13 +61,13 @@ func (l *leader) serveName(w *waiter) {
 	case len(l.awaited) > 0:
 		l.postpone(w, l.whoseReports())
 	case w.Op == msg.ListOwners:
-		l.answer(w, &msg.DirectoryAnswer{List: l.state.ownersOf(w.Key.User)})
+		l.answer(w, &msg.RegistryAnswer{List: l.state.ownersOf(w.Key.User)})
 	case w.Op == msg.FindName:
-		l.answer(w, &msg.DirectoryAnswer{})
+		l.answer(w, &msg.RegistryAnswer{})
 	default:
 		l.sweep()
 		if failure := l.state.roomFor(w.Key.User, usage{names: 1}); failure != nil {
-			l.answer(w, &msg.DirectoryAnswer{Failure: failure})
+			l.answer(w, &msg.RegistryAnswer{Failure: failure})
 			return
 		}
 		l.grant(w, claim{job: w.Job})
@@ -101,7 +101,7 @@ func (l *leader) grant(w *waiter, c claim) {
 	c.fence = l.nextFence()
 	c.claimants, c.peers = union(c.claimants, []string{w.from}), bounded(union(w.Peers, c.peers))
 	l.change(entries{}.claim(w.Key, c))
-	l.answer(w, &msg.DirectoryAnswer{Fence: c.fence})
+	l.answer(w, &msg.RegistryAnswer{Fence: c.fence})
 }
 
 // takeReport registers the names that a peer says are in use, and checks those that it says have
@@ -228,7 +228,7 @@ func (l *leader) askAbout(ck *check, job model.JobID, peers []string) {
 	for _, peer := range peers {
 		if _, asked := ck.answers[peer]; !asked {
 			ck.answers[peer] = nil
-			l.d.send(peer, &msg.Directory{Check: &msg.NameCheck{Round: ck.round, Key: ck.key, Job: job}})
+			l.d.send(peer, &msg.Registry{Check: &msg.NameCheck{Round: ck.round, Key: ck.key, Job: job}})
 		}
 	}
 }
@@ -338,10 +338,10 @@ func (l *leader) inUse(ck *check, holder *msg.NameHolder, awaitsClaimants bool) 
 		switch {
 		case w.reported != nil:
 			lost := &msg.NameLost{Name: *w.reported, To: holder.ID, Fence: ck.fence}
-			l.sendCommitted(w.from, &msg.Directory{Lost: lost})
+			l.sendCommitted(w.from, &msg.Registry{Lost: lost})
 		case !l.isAbandoned(w): // The owner has just said so, which needs no commit.
 			delete(l.open[w.from], w.ID)
-			l.d.send(w.from, &msg.Directory{Answer: &msg.DirectoryAnswer{ID: w.ID, Holder: holder}})
+			l.d.send(w.from, &msg.Registry{Answer: &msg.RegistryAnswer{ID: w.ID, Holder: holder}})
 		}
 	}
 	ck.waiters, ck.roundDone = nil, true

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ func (m *machine) reads(key, want string) {
 
 func (m *machine) waits(long time.Duration, reason string) {
 	m.w.t.Helper()
-	a, why := m.try(msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("free")}, long)
+	a, why := m.try(msg.RegistryRequest{Op: msg.FindName, Key: nameKey("free")}, long)
 	if a != nil || !strings.Contains(why, reason) {
 		m.w.t.Fatalf("%s has the answer %v and the reason %q, want none and %q", m.id, a, why, reason)
 	}
@@ -93,7 +93,7 @@ func growAndShrink(t *testing.T, w *world) {
 	laptop.reads("k", "1")
 }
 
-func TestNamesFromBeforeTheDirectoryAreKept(t *testing.T) {
+func TestNamesFromBeforeTheRegistryAreKept(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	m := w.add()
 	m.start()
@@ -131,7 +131,7 @@ func TestALateAnswerDoesNotFreeANewClaim(t *testing.T) {
 	w.run(100 * time.Millisecond)
 
 	claimant.job, claimant.claims[k] = owner.job, 1
-	claim := msg.DirectoryRequest{Op: msg.ClaimName, Key: k, Job: owner.job, Peers: []string{owner.id}}
+	claim := msg.RegistryRequest{Op: msg.ClaimName, Key: k, Job: owner.job, Peers: []string{owner.id}}
 	if a, why := claimant.try(claim, 500*time.Millisecond); a == nil {
 		t.Fatalf("the claim has no answer: %s", why)
 	}
@@ -163,7 +163,7 @@ func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 
 func TestAFullUserLeavesRoomForOthers(t *testing.T) {
 	m := newWorld(t, 1, 1).machines[0]
-	large := strings.Repeat("x", msg.MaxDirectoryValue)
+	large := strings.Repeat("x", msg.MaxRegistryValue)
 	if f := m.ask(msg.PutValue, valueKey("k"), large+"x").Failure; f == nil || f.Code != model.CodeRefused {
 		t.Fatalf("too large a value: %v", f)
 	}
@@ -215,7 +215,7 @@ func FuzzEntries(f *testing.F) {
 	})
 }
 
-// inLargeWorld founds the directory among peers whose links rest, and gives one of them a name.
+// inLargeWorld founds the registry among peers whose links rest, and gives one of them a name.
 func inLargeWorld(t *testing.T) (w *world, holder *machine) {
 	w = startWorld(t, 1, 40, true)
 	holder = w.machines[20]
@@ -226,7 +226,7 @@ func inLargeWorld(t *testing.T) (w *world, holder *machine) {
 	return w, holder
 }
 
-func TestANewLeaderDialsOnlyThePeersThatUseTheDirectory(t *testing.T) {
+func TestANewLeaderDialsOnlyThePeersThatUseTheRegistry(t *testing.T) {
 	w, holder := inLargeWorld(t)
 	old := w.machine(holder.d.View().Leader)
 	w.end(msg.PeerDead{Word: msg.ProofProvider}, old)
@@ -260,7 +260,7 @@ func TestAPeerWithANameKeepsItsLinkToTheLeaderConnected(t *testing.T) {
 	}
 }
 
-// The leader owns a job, and dies before the directory has heard of that job's follower.
+// The leader owns a job, and dies before the registry has heard of that job's follower.
 func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 	w, holder := inLargeWorld(t)
 	owner, follower := w.machine(holder.d.View().Leader), w.machines[30]
@@ -268,7 +268,7 @@ func TestANameStaysWhileAPeerHasItsJobsLog(t *testing.T) {
 	w.run(time.Second)
 	follower.logs = append(follower.logs, owner.job)
 	w.end(msg.PeerDead{Refused: true}, owner)
-	a, why := holder.try(msg.DirectoryRequest{Op: msg.FindName, Key: nameKey("b")}, 10*time.Second)
+	a, why := holder.try(msg.RegistryRequest{Op: msg.FindName, Key: nameKey("b")}, 10*time.Second)
 	if a != nil || !strings.Contains(why, "has no owner now") {
 		t.Errorf("the answer is %+v, and the reason to wait %q", a, why)
 	}

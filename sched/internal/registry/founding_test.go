@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-func TestPeersThatAllAskAtOnceFoundOneDirectory(t *testing.T) {
+func TestPeersThatAllAskAtOnceFoundOneRegistry(t *testing.T) {
 	w := newWorld(t, 1, 0)
 	got := map[model.TaskID]int{}
 	for range 20 {
@@ -22,7 +22,7 @@ func TestPeersThatAllAskAtOnceFoundOneDirectory(t *testing.T) {
 	}
 }
 
-func TestPeersThatAreAllFirstEndWithOneDirectory(t *testing.T) {
+func TestPeersThatAreAllFirstEndWithOneRegistry(t *testing.T) {
 	for seed := range uint64(30) {
 		w := startWorld(t, seed, 0, seed%2 == 0)
 		for range 8 {
@@ -66,10 +66,10 @@ func TestANewcomerWaitsToMeetItsCluster(t *testing.T) {
 	m.start()
 	behind.start()
 	w.run(time.Second)
-	behind.do(&msg.DirectoryBootstrap{Standing: msg.Joined})
+	behind.do(&msg.RegistryBootstrap{Standing: msg.Joined})
 	m.waits(5*time.Minute, "p1 has not met its cluster")
 	behind.waits(time.Minute, "p1 has not met its cluster")
-	m.do(&msg.DirectoryRecover{})
+	m.do(&msg.RegistryRecover{})
 	m.put("k", "v")
 }
 

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"fmt"
@@ -16,9 +16,9 @@ func wronglyRecovered(t *testing.T, seed uint64) (w *world, lone, other *machine
 	other.put("k", "old")
 	lone = w.machine(other.d.View().Leader)
 	w.cut(lone)
-	lone.try(msg.DirectoryRequest{Op: msg.PutValue, Key: valueKey("under way")}, 10*time.Second)
+	lone.try(msg.RegistryRequest{Op: msg.PutValue, Key: valueKey("under way")}, 10*time.Second)
 	other = w.late()
-	lone.do(&msg.DirectoryRecover{})
+	lone.do(&msg.RegistryRecover{})
 	return w, lone, other
 }
 
@@ -42,7 +42,7 @@ func TestOfTwoDirectoriesNeitherChangesUntilAPersonChooses(t *testing.T) {
 
 			kept, dropped := sides[seed%2], sides[1-seed%2]
 			keeper := dropped.voters()[0]
-			sides[seed/2%2].do(&msg.DirectoryChoice{Keep: kept.d.charter.Founding.ID})
+			sides[seed/2%2].do(&msg.RegistryChoice{Keep: kept.d.charter.Founding.ID})
 			w.run(10 * time.Second)
 			for _, m := range w.machines {
 				m.reads("k", kept.id)
@@ -68,7 +68,7 @@ func TestOneDeletionMakesARival(t *testing.T) {
 	other.waits(5*time.Minute, "--keep")
 }
 
-func TestADirectoryThatHasNotChangedFollowsItsSuccessor(t *testing.T) {
+func TestARegistryThatHasNotChangedFollowsItsSuccessor(t *testing.T) {
 	for seed := range uint64(6) {
 		w, lone, _ := wronglyRecovered(t, seed)
 		lone.put("k", "new")

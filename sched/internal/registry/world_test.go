@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/sched/internal/presence"
 )
 
-// world runs the directories of some machines in virtual time, with links, disks and one job on each.
+// world runs the registries of some machines in virtual time, with links, disks and one job on each.
 type world struct {
 	t        *testing.T
 	clock    msg.Step // only its timers
@@ -48,7 +48,7 @@ type machine struct {
 	temporary bool
 	side      int // Machines of different sides cannot reach each other.
 	meetWait  time.Duration
-	slow      time.Duration // how long its answers about names take to reach its directory
+	slow      time.Duration // how long its answers about names take to reach its registry
 
 	charter    *msg.Charter
 	records    []replica.Record
@@ -63,7 +63,7 @@ type machine struct {
 type process struct {
 	step        msg.Step
 	table       *presence.Table
-	d           *Directory
+	d           *Registry
 	incarnation uint64
 	diskFree    time.Time
 	wakeAt      time.Time
@@ -73,7 +73,7 @@ type process struct {
 	actors  map[msg.Key]model.TaskID
 	claims  map[msg.Key]int
 	logs    []model.JobID // of other machines' jobs
-	waiting map[uint64]func(*msg.DirectoryAnswer)
+	waiting map[uint64]func(*msg.RegistryAnswer)
 }
 
 func newWorld(t *testing.T, seed uint64, size int) *world { return startWorld(t, seed, size, false) }
@@ -237,7 +237,7 @@ func (w *world) cut(side ...*machine) {
 func (m *machine) start() {
 	p := &process{
 		step: msg.Step{Grace: msg.DefaultGrace, Drains: msg.Drains{}}, actors: map[msg.Key]model.TaskID{},
-		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.DirectoryAnswer){},
+		claims: map[msg.Key]int{}, waiting: map[uint64]func(*msg.RegistryAnswer){},
 	}
 	number := m.w.number()
 	p.incarnation = uint64(m.w.clock.Now.UnixNano()) + number
@@ -246,7 +246,7 @@ func (m *machine) start() {
 	hasNames := func() bool { return len(p.actors)+len(p.logs) > 0 }
 	p.d = New(msg.Config{Self: m.id, Seed: m.w.rand.Uint64(), Transient: m.transient}, &p.step, p.table, hasNames)
 	m.process = p
-	m.do(&msg.DirectoryStart{
+	m.do(&msg.RegistryStart{
 		Incarnation: p.incarnation, Remembered: slices.Sorted(maps.Keys(m.remembered)), MeetWait: m.meetWait,
 		Charter: m.charter, Records: m.records, Temporary: m.temporary,
 	})
@@ -331,7 +331,7 @@ func (m *machine) noteDrains(ev msg.Event) {
 	}
 }
 
-// do steps a machine's directory as the core does, and carries the effects out.
+// do steps a machine's registry as the core does, and carries the effects out.
 func (m *machine) do(first msg.Event) {
 	for events := []msg.Event{first}; len(events) > 0; events = events[1:] {
 		m.step.Now, m.step.Out = m.w.clock.Now, nil
@@ -381,21 +381,21 @@ func (m *machine) recoverIfNewest() {
 		m.do(&msg.Tick{})
 		return
 	}
-	m.do(&msg.Recover{Job: msg.DirectoryJob})
+	m.do(&msg.Recover{Job: msg.RegistryJob})
 }
 
 func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 	switch e := effect.(type) {
 	case *msg.Send:
 		m.send(m.w.machine(e.To), e.Msg)
-	case *msg.DirectoryWrite:
+	case *msg.RegistryWrite:
 		p := m.process
 		m.w.inTurn(&m.diskFree, func() {
 			if m.process == p {
 				m.store(e)
 			}
 		})
-	case *msg.DirectoryAnswer:
+	case *msg.RegistryAnswer:
 		then := m.waiting[e.ID]
 		delete(m.waiting, e.ID)
 		m.later(1, func() { then(e) })
@@ -419,7 +419,7 @@ func (m *machine) carry(effect msg.Effect) (events []msg.Event) {
 			delete(m.actors, e.Name.Key)
 			m.w.lost = append(m.w.lost, e)
 		}
-	case *msg.DirectoryFounded:
+	case *msg.RegistryFounded:
 		if e.Emptied {
 			m.w.emptied++
 		}
@@ -436,7 +436,7 @@ func (m *machine) answer(e msg.Event) []msg.Event {
 	return nil
 }
 
-func (m *machine) store(e *msg.DirectoryWrite) {
+func (m *machine) store(e *msg.RegistryWrite) {
 	switch {
 	case e.Charter != nil:
 		m.charter = e.Charter
@@ -450,5 +450,5 @@ func (m *machine) store(e *msg.DirectoryWrite) {
 	default:
 		m.records = append(m.records, *e.Record)
 	}
-	m.do(&msg.DirectoryWritten{Number: e.Number})
+	m.do(&msg.RegistryWritten{Number: e.Number})
 }

@@ -1,4 +1,4 @@
-package directory
+package registry
 
 import (
 	"cmp"
@@ -11,8 +11,8 @@ import (
 	"github.com/raygo/raygo/sched/internal/presence"
 )
 
-// Directory is one peer's part in the directory. It does nothing before a msg.DirectoryStart.
-type Directory struct {
+// Registry is one peer's part in the registry. It does nothing before a msg.RegistryStart.
+type Registry struct {
 	step      *msg.Step
 	presence  *presence.Table
 	self      string
@@ -22,7 +22,7 @@ type Directory struct {
 	// hasNames reports whether a job that this peer owns, or has a copy of, uses a name or may.
 	hasNames func() bool
 
-	// running is true from DirectoryStart until the peer stops.
+	// running is true from RegistryStart until the peer stops.
 	running bool
 
 	// isClient says that this peer only makes requests. It never votes or stores the charter.
@@ -36,10 +36,10 @@ type Directory struct {
 
 	incarnation uint64
 
-	// rand is the directory's own source, so that its use changes no decision about tasks.
+	// rand is the registry's own source, so that its use changes no decision about tasks.
 	rand *rand.Rand
 
-	// dirty says that something may be due, so Step has to run the directory's parts again.
+	// dirty says that something may be due, so Step has to run the registry's parts again.
 	dirty bool
 
 	// numbers is the last number that was given to a write, a round of checks or a leadership.
@@ -51,8 +51,8 @@ type Directory struct {
 	// rejoinedAt is when a link to a peer last began while no leader was in reach, as it does when an outage ends.
 	rejoinedAt time.Time
 
-	// strangers has the last status of each peer that belongs to another directory.
-	strangers map[string]*msg.DirectoryStatus
+	// strangers has the last status of each peer that belongs to another registry.
+	strangers map[string]*msg.RegistryStatus
 
 	// serving has the peers in reach that lead in the term of the charter, by their last status. The value is the
 	// number of the leadership.
@@ -62,9 +62,9 @@ type Directory struct {
 	edition uint64
 
 	// inbox queues this peer's messages to itself.
-	inbox []*msg.Directory
+	inbox []*msg.Registry
 
-	// charter is the newest description of the directory and its voters that this peer knows.
+	// charter is the newest description of the registry and its voters that this peer knows.
 	charter msg.Charter
 
 	client
@@ -76,18 +76,18 @@ type Directory struct {
 	leader *leader
 }
 
-// New makes a peer's part in the directory.
-func New(cfg msg.Config, step *msg.Step, table *presence.Table, hasNames func() bool) *Directory {
-	return &Directory{
+// New makes a peer's part in the registry.
+func New(cfg msg.Config, step *msg.Step, table *presence.Table, hasNames func() bool) *Registry {
+	return &Registry{
 		step: step, presence: table, self: cfg.Self, seed: cfg.Seed, transient: cfg.Transient, hasNames: hasNames,
-		links: map[string]*link{}, serving: map[string]uint64{}, strangers: map[string]*msg.DirectoryStatus{},
+		links: map[string]*link{}, serving: map[string]uint64{}, strangers: map[string]*msg.RegistryStatus{},
 		client: client{requests: map[uint64]*request{}, unreported: map[msg.Key]msg.ReportedName{}},
 	}
 }
 
 // Step sees every event of the core, after the presence table has, and does all that is due.
-func (d *Directory) Step(ev msg.Event) {
-	if start, ok := ev.(*msg.DirectoryStart); ok {
+func (d *Registry) Step(ev msg.Event) {
+	if start, ok := ev.(*msg.RegistryStart); ok {
 		d.start(start)
 	}
 	if !d.running {
@@ -116,8 +116,8 @@ func (d *Directory) Step(ev msg.Event) {
 	}
 }
 
-// start begins the directory's work, from what earlier runs of this peer have stored.
-func (d *Directory) start(e *msg.DirectoryStart) {
+// start begins the registry's work, from what earlier runs of this peer have stored.
+func (d *Registry) start(e *msg.RegistryStart) {
 	d.running = true
 	d.dirty = true
 	d.edition = 1
@@ -139,8 +139,8 @@ func (d *Directory) start(e *msg.DirectoryStart) {
 	}
 }
 
-// handle reports whether an event concerns the directory.
-func (d *Directory) handle(ev msg.Event) bool {
+// handle reports whether an event concerns the registry.
+func (d *Registry) handle(ev msg.Event) bool {
 	switch e := ev.(type) {
 	case *msg.Received:
 		return d.received(e)
@@ -149,27 +149,27 @@ func (d *Directory) handle(ev msg.Event) bool {
 	case *msg.Drain: // Step.Drains has changed.
 	case *msg.Stopping:
 		d.running = false
-	case *msg.DirectoryRequest:
+	case *msg.RegistryRequest:
 		d.ask(*e)
-	case *msg.DirectoryCancel:
+	case *msg.RegistryCancel:
 		delete(d.requests, e.ID)
-		d.send(d.following.peer, &msg.Directory{Cancel: e.ID})
+		d.send(d.following.peer, &msg.Registry{Cancel: e.ID})
 	case *msg.NameChecked:
-		d.send(d.following.peer, &msg.Directory{Checked: e})
+		d.send(d.following.peer, &msg.Registry{Checked: e})
 	case *msg.NameReport:
 		d.report(e)
-	case *msg.DirectoryWritten:
+	case *msg.RegistryWritten:
 		d.written(e)
-	case *msg.DirectoryRecover:
+	case *msg.RegistryRecover:
 		d.giveUpMissing()
-	case *msg.DirectoryBootstrap:
+	case *msg.RegistryBootstrap:
 		if d.bootstrap.Standing != msg.First {
 			d.bootstrap = *e
 		}
-	case *msg.DirectoryChoice:
+	case *msg.RegistryChoice:
 		d.choose(e.Keep)
 	case *msg.Recover:
-		if e.Job == msg.DirectoryJob && !e.Outdated {
+		if e.Job == msg.RegistryJob && !e.Outdated {
 			d.goOn()
 		}
 	default:
@@ -178,10 +178,10 @@ func (d *Directory) handle(ev msg.Event) bool {
 	return true
 }
 
-// received takes a message from another peer, and reports whether it concerns the directory.
-func (d *Directory) received(e *msg.Received) bool {
+// received takes a message from another peer, and reports whether it concerns the registry.
+func (d *Registry) received(e *msg.Received) bool {
 	switch m := e.Msg.(type) {
-	case *msg.Directory:
+	case *msg.Registry:
 		if d.links[e.From] != nil {
 			d.receive(e.From, m)
 		}
@@ -197,7 +197,7 @@ func (d *Directory) received(e *msg.Received) bool {
 
 // receive acts on the one field of m that is set. A client takes only answers and news: it never
 // votes or leads.
-func (d *Directory) receive(from string, m *msg.Directory) {
+func (d *Registry) receive(from string, m *msg.Registry) {
 	switch {
 	case m.Status != nil:
 		d.hearStatus(from, m.Status)
@@ -217,21 +217,21 @@ func (d *Directory) receive(from string, m *msg.Directory) {
 	}
 }
 
-func (d *Directory) nextNumber() uint64 {
+func (d *Registry) nextNumber() uint64 {
 	d.numbers++
 	return d.numbers
 }
 
-// wakeAfter has Step run the directory's parts after a wait.
-func (d *Directory) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
+// wakeAfter has Step run the registry's parts after a wait.
+func (d *Registry) wakeAfter(wait time.Duration) { d.step.After(wait, func() { d.dirty = true }) }
 
-func (d *Directory) isFounded() bool { return d.charter.Founding.ID != 0 }
+func (d *Registry) isFounded() bool { return d.charter.Founding.ID != 0 }
 
 // isNamedVoter reports whether the charter names this peer. Its copy may be ahead of that, or lost.
-func (d *Directory) isNamedVoter() bool { return slices.Contains(d.charter.Voters, d.self) }
+func (d *Registry) isNamedVoter() bool { return slices.Contains(d.charter.Voters, d.self) }
 
-// learn takes what is newer in a charter of this peer's directory.
-func (d *Directory) learn(c msg.Charter) {
+// learn takes what is newer in a charter of this peer's registry.
+func (d *Registry) learn(c msg.Charter) {
 	own := d.charter
 	hasNewVoters := cmp.Or(cmp.Compare(c.Term, own.Term), cmp.Compare(c.Change, own.Change)) > 0
 	hasNewFounding := c.Founding.Generation > own.Founding.Generation
@@ -251,8 +251,8 @@ func (d *Directory) learn(c msg.Charter) {
 	d.setCharter(c)
 }
 
-// adopt takes the charter of another directory than this peer has had, and what that one's peers have said so far.
-func (d *Directory) adopt(c msg.Charter) {
+// adopt takes the charter of another registry than this peer has had, and what that one's peers have said so far.
+func (d *Registry) adopt(c msg.Charter) {
 	d.forgetLeader()
 	d.setCharter(c)
 	for _, peer := range slices.Sorted(maps.Keys(d.strangers)) {
@@ -263,31 +263,31 @@ func (d *Directory) adopt(c msg.Charter) {
 }
 
 // forgetLeader notes that whoever has served until now has been replaced, even if it has not said so.
-func (d *Directory) forgetLeader() {
+func (d *Registry) forgetLeader() {
 	d.leader = nil
 	clear(d.serving)
 }
 
 // setCharter stores a charter, and passes it on.
-func (d *Directory) setCharter(c msg.Charter) {
+func (d *Registry) setCharter(c msg.Charter) {
 	d.charter = c
 	d.dirty = true
 	if !d.isClient {
-		d.write(&msg.DirectoryWrite{Charter: &c})
+		d.write(&msg.RegistryWrite{Charter: &c})
 	}
 	d.announce()
 }
 
 // write asks for a change on disk, and returns the number that its confirmation will have.
-func (d *Directory) write(w *msg.DirectoryWrite) uint64 {
+func (d *Registry) write(w *msg.RegistryWrite) uint64 {
 	w.Number = d.nextNumber()
 	d.step.Emit(w)
 	return w.Number
 }
 
-// written handles the confirmation of a write. A new directory gets its charter only when its log is on disk, because
+// written handles the confirmation of a write. A new registry gets its charter only when its log is on disk, because
 // other peers then drop their copies of the last one.
-func (d *Directory) written(e *msg.DirectoryWritten) {
+func (d *Registry) written(e *msg.RegistryWritten) {
 	v := d.voter
 	if v != nil && e.Fails { // It holds up all later writes too.
 		v.log.WriteFails()
@@ -302,8 +302,8 @@ func (d *Directory) written(e *msg.DirectoryWritten) {
 }
 
 // View describes this peer's part.
-func (d *Directory) View() msg.DirectoryView {
-	view := msg.DirectoryView{
+func (d *Registry) View() msg.RegistryView {
+	view := msg.RegistryView{
 		Leader: d.following.peer, Voters: d.charter.Voters, Requests: len(d.requests),
 		Warning: d.warning(), Orphaned: d.isOrphaned(),
 	}
