@@ -147,7 +147,7 @@ type Spec struct {
 	Moved bool
 	// Args follow the program's name.
 	Args []string
-	// Forks says that the program can serve as a template, from which such workers are forked.
+	// Forks says that the program can serve as a fork server, from which such workers are forked.
 	Forks bool
 	// Auxiliary says that the process only prepares for workers, as an installer does.
 	Auxiliary bool

@@ -11,9 +11,9 @@
 // A worker serves one job. Sharing would save a start of some milliseconds, but the next job could
 // see the last one's arena and package variables.
 //
-// A program may be able to serve as a template (Spec.Forks). Its second worker with the same
-// command and environment, and all later ones, are then forked from one: see template.go.
-// So is the first, if the template is to import packages.
+// A program may be able to serve as a fork server (Spec.Forks). Its second worker with the same
+// command and environment, and all later ones, are then forked from one: see forkserver.go.
+// So is the first, if the fork server is to import packages.
 //
 // # Isolation
 //

@@ -41,7 +41,7 @@ func environ(own []string, s *Spec, tmp string, hasGPUs bool) []string {
 	if socket := s.Env[ipc.JobSocketVariable]; socket != "" { // env_vars may be a copy of another process's variables
 		vars[ipc.JobSocketVariable] = socket
 	}
-	// Its value has only chosen the worker. Without it, all cached functions share a template, and so their imports.
+	// Its value has only chosen the worker. Without it, all cached functions share a fork server, and so their imports.
 	if _, isCached := vars[ipc.CachedVariable]; isCached {
 		vars[ipc.CachedVariable] = "1"
 	}

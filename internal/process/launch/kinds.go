@@ -15,17 +15,17 @@ import (
 	"github.com/raygo/raygo/internal/scrape"
 )
 
-// TemplatesVariable has every worker start as a new process, if it is "off" for a peer or for a worker.
-const TemplatesVariable = "RAYGO_TEMPLATES"
+// ForkServersVariable has every worker start as a new process, if it is "off" for a peer or for a worker.
+const ForkServersVariable = "RAYGO_TEMPLATES"
 
 // At these bounds a worker starts as a new process.
 const (
-	maxTemplates = 16
-	maxKinds     = 1024
+	maxForkServers = 16
+	maxKinds       = 1024
 )
 
-// templateIdle is how long a kind and its template are kept after the last worker's start.
-const templateIdle = time.Minute
+// forkServerIdle is how long a kind and its fork server are kept after the last worker's start.
+const forkServerIdle = time.Minute
 
 // kindKey is equal for workers of one job that would start alike.
 type kindKey struct {
@@ -33,48 +33,48 @@ type kindKey struct {
 	command [sha256.Size]byte
 }
 
-// kind is the state for the workers of one kindKey. The first is a new process, so a template is only paid for where
-// workers repeat. If they import heavy packages, the first is forked too: a template costs little beside a second
+// kind is the state for the workers of one kindKey. The first is a new process, so a fork server is only paid for where
+// workers repeat. If they import heavy packages, the first is forked too: a fork server costs little beside a second
 // import.
 type kind struct {
 	kindKey
-	template
-	// forks counts the workers that were forked from the template. template.turn guards it.
+	forkServer
+	// forks counts the workers that were forked from the fork server. fork server.turn guards it.
 	forks int
-	// life ends when end is called, and the template's process is then killed.
+	// life ends when end is called, and the fork server's process is then killed.
 	life context.Context
 	end  context.CancelFunc
 
-	// templates.mu guards the rest.
+	// fork servers.mu guards the rest.
 	idle     *time.Timer
-	users    int  // workers that are starting from the template, or that share its modules
-	shares   bool // its template imports shared modules: see shared.go
-	admitted bool // it has had a place among maxTemplates
+	users    int  // workers that are starting from the fork server, or that share its modules
+	shares   bool // its fork server imports shared modules: see shared.go
+	admitted bool // it has had a place among maxForkServers
 	counted  bool // it has one now
 }
 
-// templates is a launcher's table of kinds. The zero value is ready for use.
-type templates struct {
-	// forks counts the forked workers, failures the templates that broke, and refusals the workers that were not forked
-	// because a bound was reached.
+// forkServers is a launcher's table of kinds. The zero value is ready for use.
+type forkServers struct {
+	// forks counts the forked workers, failures the fork servers that broke, and refusals the workers that were not
+	// forked because a bound was reached.
 	forks, failures, refusals atomic.Int64
 
 	mu    sync.Mutex // guards the fields below
 	kinds map[kindKey]*kind
-	// live counts the kinds that hold a place among maxTemplates.
+	// live counts the kinds that hold a place among maxForkServers.
 	live int
 }
 
-// mayFork reports whether a worker can come from a template. A control group would not count the memory that the
-// worker shares. A template checks that it has not started CUDA, but knows nothing of other accelerators' drivers.
+// mayFork reports whether a worker can come from a fork server. A control group would not count the memory that the
+// worker shares. A fork server checks that it has not started CUDA, but knows nothing of other accelerators' drivers.
 func mayFork(s *Spec, own, env []string) bool {
-	const off = TemplatesVariable + "=off"
+	const off = ForkServersVariable + "=off"
 	wanted := !slices.Contains(own, off) && !slices.Contains(env, off)
 	return wanted && s.Forks && s.Script == "" && len(s.Accelerators) == 0 && s.Memory == 0
 }
 
 // use notes the start of a worker. It returns the kind if the worker is to be forked; call done afterwards.
-func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
+func (t *forkServers) use(box *sandbox, w *cell.Worker) *kind {
 	key := kindKey{box, sha256.Sum256(fmt.Appendf(nil, "%q %q %q", w.Dir, w.Args, w.Env))}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +87,7 @@ func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
 		}
 	}
 	switch {
-	case k == nil, !k.admitted && t.live >= maxTemplates:
+	case k == nil, !k.admitted && t.live >= maxForkServers:
 		t.refusals.Add(1)
 		return nil
 	case !k.admitted:
@@ -99,7 +99,7 @@ func (t *templates) use(box *sandbox, w *cell.Worker) *kind {
 	return k
 }
 
-// namesImports reports whether an environment variable lists packages for a template to import.
+// namesImports reports whether an environment variable lists packages for a fork server to import.
 func namesImports(variable string) bool {
 	return strings.HasPrefix(variable, model.ImportsVariable+"=")
 }
@@ -109,10 +109,10 @@ func namesSharedModules(variable string) bool {
 }
 
 // add makes a kind. t.mu is held.
-func (t *templates) add(key kindKey) *kind {
-	k := &kind{kindKey: key, template: template{turn: make(chan struct{}, 1)}}
+func (t *forkServers) add(key kindKey) *kind {
+	k := &kind{kindKey: key, forkServer: forkServer{turn: make(chan struct{}, 1)}}
 	k.life, k.end = context.WithCancel(context.Background())
-	k.idle = time.AfterFunc(templateIdle, func() { t.forget(k) })
+	k.idle = time.AfterFunc(forkServerIdle, func() { t.forget(k) })
 	if t.kinds == nil {
 		t.kinds = map[kindKey]*kind{}
 	}
@@ -121,7 +121,7 @@ func (t *templates) add(key kindKey) *kind {
 }
 
 // done ends a use.
-func (t *templates) done(k *kind) {
+func (t *forkServers) done(k *kind) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k.users--
@@ -130,12 +130,12 @@ func (t *templates) done(k *kind) {
 	case k.shares && k.life.Err() == nil:
 		k.idle.Reset(sharedIdle)
 	default:
-		k.idle.Reset(templateIdle)
+		k.idle.Reset(forkServerIdle)
 	}
 }
 
-// release gives back the place of a kind's template.
-func (t *templates) release(k *kind) {
+// release gives back the place of a kind's fork server.
+func (t *forkServers) release(k *kind) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if k.counted {
@@ -144,8 +144,8 @@ func (t *templates) release(k *kind) {
 	}
 }
 
-// forget removes a kind, and ends its template.
-func (t *templates) forget(k *kind) {
+// forget removes a kind, and ends its fork server.
+func (t *forkServers) forget(k *kind) {
 	t.release(k)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -157,7 +157,7 @@ func (t *templates) forget(k *kind) {
 }
 
 // forgetSandbox removes the kinds of a sandbox whose cell has ended.
-func (t *templates) forgetSandbox(box *sandbox) {
+func (t *forkServers) forgetSandbox(box *sandbox) {
 	var kinds []*kind
 	t.mu.Lock()
 	for key, k := range t.kinds {
@@ -171,9 +171,9 @@ func (t *templates) forgetSandbox(box *sandbox) {
 	}
 }
 
-// Scrape reports the templates as metrics.
+// Scrape reports the fork servers as metrics.
 func (l *Launcher) Scrape(s scrape.Sink) {
-	t := &l.templates
+	t := &l.forkServers
 	t.mu.Lock()
 	live := t.live
 	t.mu.Unlock()

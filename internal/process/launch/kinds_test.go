@@ -11,7 +11,7 @@ import (
 )
 
 // isForked starts a worker with some variables, as far as the table of kinds knows.
-func isForked(table *templates, env ...string) bool {
+func isForked(table *forkServers, env ...string) bool {
 	k := table.use(nil, &cell.Worker{Env: env})
 	if k != nil {
 		table.done(k)
@@ -21,7 +21,7 @@ func isForked(table *templates, env ...string) bool {
 
 func TestOnlyAWorkerWithImportsIsForkedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var table templates
+		var table forkServers
 		if isForked(&table) || !isForked(&table) {
 			t.Error("of plain workers, the second is to be the first that is forked")
 		}
@@ -31,12 +31,12 @@ func TestOnlyAWorkerWithImportsIsForkedAtOnce(t *testing.T) {
 	})
 }
 
-func TestTemplatesAreBoundedAndEndWhenIdle(t *testing.T) {
+func TestForkServersAreBoundedAndEndWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var table templates
+		var table forkServers
 		forked := func(n int) bool { return isForked(&table, model.ImportsVariable+"="+strconv.Itoa(n)) }
-		for n := range maxTemplates + 1 {
-			if got, want := forked(n), n < maxTemplates; got != want {
+		for n := range maxForkServers + 1 {
+			if got, want := forked(n), n < maxForkServers; got != want {
 				t.Fatalf("kind %d is forked: %t", n, got)
 			}
 		}
@@ -45,19 +45,19 @@ func TestTemplatesAreBoundedAndEndWhenIdle(t *testing.T) {
 		}
 
 		starting := table.use(nil, &cell.Worker{Env: []string{model.ImportsVariable + "=0"}})
-		time.Sleep(templateIdle / 2)
+		time.Sleep(forkServerIdle / 2)
 		forked(1)
-		time.Sleep(templateIdle/2 + time.Second)
+		time.Sleep(forkServerIdle/2 + time.Second)
 		synctest.Wait()
 		if table.live != 2 || starting.life.Err() != nil {
 			t.Errorf("%d templates are left, want the one that is in use and the one that was lately", table.live)
 		}
-		if !forked(maxTemplates) {
+		if !forked(maxForkServers) {
 			t.Error("an idle template has not given its place back")
 		}
 
 		table.done(starting)
-		time.Sleep(templateIdle + time.Second)
+		time.Sleep(forkServerIdle + time.Second)
 		synctest.Wait()
 		if table.live != 0 || len(table.kinds) != 0 || starting.life.Err() == nil {
 			t.Errorf("%d templates and %d kinds are left", table.live, len(table.kinds))

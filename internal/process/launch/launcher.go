@@ -34,8 +34,8 @@ type Launcher struct {
 	links  *ownDir // short paths to the temporary directories of jobs; nil if they need none
 	report Report
 
-	draining  atomic.Bool
-	templates templates
+	draining    atomic.Bool
+	forkServers forkServers
 
 	mu        sync.Mutex // guards the fields below
 	running   bool
@@ -231,7 +231,7 @@ func (l *Launcher) startIn(ctx context.Context, box *sandbox, s *Spec) (*Process
 	return p, nil
 }
 
-// forkOrExecute forks a worker from a template if it can, and otherwise starts a new process.
+// forkOrExecute forks a worker from a fork server if it can, and otherwise starts a new process.
 func (l *Launcher) forkOrExecute(
 	ctx context.Context, box *sandbox, s *Spec, w cell.Worker, sc *Script,
 ) (*Process, error) {
@@ -243,8 +243,8 @@ func (l *Launcher) forkOrExecute(
 	}
 	// Only on Linux can a cell adopt a fork, and the libraries of macOS do not survive one.
 	if platform.IsLinux && mayFork(s, os.Environ(), w.Env) {
-		if k := l.templates.use(box, &w); k != nil {
-			defer l.templates.done(k)
+		if k := l.forkServers.use(box, &w); k != nil {
+			defer l.forkServers.done(k)
 			if p := l.forkFrom(ctx, k, s, w); p != nil {
 				return p, nil
 			}

@@ -246,7 +246,7 @@ func (l *Launcher) clear(box *sandbox) {
 		<-box.cell.Done()
 	}
 	l.forget(box)
-	l.templates.forgetSandbox(box)
+	l.forkServers.forgetSandbox(box)
 	if l.cfg.Groups != nil {
 		l.cfg.Groups.Sweep() // processes that workers left behind have kept their groups until now
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/raygo/raygo/internal/process/launch/cell"
 )
 
-// The template of a runtime_env with shared_modules has imported those, and so may hold a model. It is kept while any
-// of its workers lives. Its output goes to the job, which is also told why a worker is not forked.
+// The fork server of a runtime_env with shared_modules has imported those, and so may hold a model. It is kept while
+// any of its workers lives. Its output goes to the job, which is also told why a worker is not forked.
 const (
-	// sharedIdle takes the place of templateIdle.
+	// sharedIdle takes the place of forkServerIdle.
 	sharedIdle = 10 * time.Minute
 	// sharedReadyWait takes the place of readyWait. An import may download a model.
 	sharedReadyWait = 10 * time.Minute
-	// exitExplained is the exit code of a template that has said why it cannot fork.
+	// exitExplained is the exit code of a fork server that has said why it cannot fork.
 	exitExplained = 3
 )
 
@@ -34,9 +34,9 @@ func (l *Launcher) forkShared(ctx context.Context, box *sandbox, s *Spec, w cell
 	}
 	// Classes that differ only in their packages must not load the modules once each.
 	w.Env = slices.DeleteFunc(slices.Clone(w.Env), namesImports)
-	// A template exits when a module has been edited. The second turn starts its successor.
+	// A fork server exits when a module has been edited. The second turn starts its successor.
 	for range 2 {
-		k := l.templates.use(box, &w)
+		k := l.forkServers.use(box, &w)
 		if k == nil {
 			box.sayUnshared(s, "this peer has reached its limit of fork servers")
 			return nil
@@ -44,11 +44,11 @@ func (l *Launcher) forkShared(ctx context.Context, box *sandbox, s *Spec, w cell
 		if p := l.forkFrom(ctx, k, s, w); p != nil {
 			l.watchers.Go(func() {
 				<-p.Done()
-				l.templates.done(k)
+				l.forkServers.done(k)
 			})
 			return p
 		}
-		l.templates.done(k)
+		l.forkServers.done(k)
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func whyNoFork(s *Spec) string {
 	case !s.Forks:
 		return "a worker with conda or py_executable cannot be forked"
 	}
-	return TemplatesVariable + " is off"
+	return ForkServersVariable + " is off"
 }
 
 // sayUnshared tells the job why a worker shares no modules, once for each reason.
@@ -75,10 +75,10 @@ func (box *sandbox) sayUnshared(s *Spec, why string) {
 	}
 }
 
-// DropIdleTemplates ends the templates that hold shared modules and have no workers, and reports whether there were
-// any.
-func (l *Launcher) DropIdleTemplates() bool {
-	t := &l.templates
+// DropIdleForkServers ends the fork servers that hold shared modules and have no workers, and reports whether there
+// were any.
+func (l *Launcher) DropIdleForkServers() bool {
+	t := &l.forkServers
 	var idle []*kind
 	t.mu.Lock()
 	for _, k := range t.kinds {

@@ -43,7 +43,7 @@ type Command struct {
 	Dir string
 	// Moved says that Dir stands in for the driver's, which isolation keeps from the process.
 	Moved bool
-	// Forks says that the process can serve as a template: see launch.Spec.
+	// Forks says that the process can serve as a fork server: see launch.Spec.
 	Forks bool
 	// Changed is launch.Spec.Changed.
 	Changed map[string]string

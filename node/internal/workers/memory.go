@@ -68,7 +68,7 @@ func (pool *Pool) GuardMemory(ctx context.Context, guard MemoryGuard) error {
 			continue
 		}
 		if pool.Launcher != nil {
-			if dropped := pool.Launcher.DropIdleTemplates(); dropped {
+			if dropped := pool.Launcher.DropIdleForkServers(); dropped {
 				continue
 			}
 		}

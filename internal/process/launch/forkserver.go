@@ -15,21 +15,21 @@ import (
 	"github.com/raygo/raygo/internal/process/launch/cell"
 )
 
-// A template is a worker's command with templateArgument at its end. Its descriptor 3 carries this protocol, in
+// A fork server is a worker's command with forkServerArgument at its end. Its descriptor 3 carries this protocol, in
 // which numbers are big-endian:
 //
-//  1. The template sends one byte when it is ready. If it writes any output before that, it is not used, unless
+//  1. The fork server sends one byte when it is ready. If it writes any output before that, it is not used, unless
 //     it has shared modules.
 //  2. The peer sends a worker's soft RLIMIT_LOCKS in eight bytes, with the worker's descriptors 0 to 3.
-//  3. The template forks twice, so that the worker becomes a child of the cell. It puts the worker into a process
+//  3. The fork server forks twice, so that the worker becomes a child of the cell. It puts the worker into a process
 //     group of its own, and answers with the process ID in four bytes.
 //  4. Once the cell has adopted the worker, the peer sends one byte on the worker's own connection. Until then the
 //     worker does nothing, and it exits if that connection ends.
 //
-// A template exits when its connection ends, or when its workers would differ from new ones.
-const templateArgument = "template"
+// A fork server exits when its connection ends, or when its workers would differ from new ones.
+const forkServerArgument = "template"
 
-// These bound what a hanging template costs. The worker then starts as a new process.
+// These bound what a hanging fork server costs. The worker then starts as a new process.
 const (
 	readyWait = time.Minute
 	forkWait  = 10 * time.Second
@@ -37,18 +37,18 @@ const (
 
 var errExplained = errors.New("it refuses to fork")
 
-// template is a process from which workers with one command, directory and environment are forked.
-type template struct {
+// forkServer is a process from which workers with one command, directory and environment are forked.
+type forkServer struct {
 	turn    chan struct{} // has a value while a worker uses the fields below
 	process *Process      // nil until a worker has started it
-	// broken says that the template has failed, so that workers start as new processes.
+	// broken says that the fork server has failed, so that workers start as new processes.
 	broken bool
 }
 
-// forkFrom returns a worker that is forked from a template, which it starts if necessary. It returns nil if the
+// forkFrom returns a worker that is forked from a fork server, which it starts if necessary. It returns nil if the
 // worker has to be a new process.
 func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.Worker) *Process {
-	t := &k.template
+	t := &k.forkServer
 	select {
 	case t.turn <- struct{}{}:
 		defer func() { <-t.turn }()
@@ -61,7 +61,7 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 	var p *Process
 	var err error
 	if t.process == nil {
-		err = l.startTemplate(ctx, k, s, worker)
+		err = l.startForkServer(ctx, k, s, worker)
 	}
 	served := t.process != nil && k.forks > 0
 	if err == nil {
@@ -69,26 +69,26 @@ func (l *Launcher) forkFrom(ctx context.Context, k *kind, s *Spec, worker cell.W
 	}
 	if err == nil {
 		k.forks++
-		l.templates.forks.Add(1)
+		l.forkServers.forks.Add(1)
 		return p
 	}
 	t.broken = true
 	if ctx.Err() == nil && k.life.Err() == nil {
-		l.templates.failures.Add(1)
+		l.forkServers.failures.Add(1)
 		l.log.Info("a fork server failed, so workers start as new processes", "job", s.Job, "err", err)
 		if s.sharesModules() && !served && !errors.Is(err, errExplained) {
 			k.sandbox.sayUnshared(s, "their fork server has died or hung: see the peer's log")
 		}
 	}
 	k.end()
-	if served { // another template may well work. One that never did is not tried again while its kind is in use.
-		l.templates.forget(k)
+	if served { // another fork server may well work. One that never did is not tried again while its kind is in use.
+		l.forkServers.forget(k)
 	}
 	return nil
 }
 
-// startTemplate starts the template of a kind of worker, and waits until it is ready.
-func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker cell.Worker) error {
+// startForkServer starts the fork server of a kind of worker, and waits until it is ready.
+func (l *Launcher) startForkServer(ctx context.Context, k *kind, s *Spec, worker cell.Worker) error {
 	var spoke atomic.Bool
 	quiet := *s
 	quiet.BeforeOutput = nil
@@ -98,10 +98,10 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 		quiet.OutputPart = nil
 		quiet.Output = func(bool, []byte) { spoke.Store(true) }
 	}
-	worker.Args = append(slices.Clone(worker.Args), templateArgument)
+	worker.Args = append(slices.Clone(worker.Args), forkServerArgument)
 	p, err := l.execute(ctx, k.sandbox, &quiet, worker, nil)
 	if err != nil {
-		l.templates.release(k)
+		l.forkServers.release(k)
 		return err
 	}
 	k.process = p
@@ -113,7 +113,7 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 		}
 		<-p.Done()
 		_ = p.conn.Close()
-		l.templates.release(k)
+		l.forkServers.release(k)
 	})
 	defer context.AfterFunc(ctx, p.Kill)()
 	_ = p.conn.SetDeadline(time.Now().Add(wait)) // a closed connection shows in the next line
@@ -131,15 +131,15 @@ func (l *Launcher) startTemplate(ctx context.Context, k *kind, s *Spec, worker c
 	return nil
 }
 
-// fork has a template make a worker.
-func (l *Launcher) fork(ctx context.Context, template *Process, s *Spec) (*Process, error) {
+// fork has a fork server make a worker.
+func (l *Launcher) fork(ctx context.Context, forkServer *Process, s *Spec) (*Process, error) {
 	w, err := openWires()
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, template.Kill)()
-	box := template.sandbox
-	started, err := box.cell.Adopt(func(mark uint64) (int, error) { return template.askToFork(mark, w) })
+	defer context.AfterFunc(ctx, forkServer.Kill)()
+	box := forkServer.sandbox
+	started, err := box.cell.Adopt(func(mark uint64) (int, error) { return forkServer.askToFork(mark, w) })
 	w.closeTheirs()
 	if err != nil {
 		w.closeAll()
