@@ -13,7 +13,7 @@ import (
 	"github.com/raygo/raygo/sdk/p2p"
 )
 
-// No peer ever has the key. The laptop joins by a token in a file, and is expelled in the end.
+// No peer ever has the key. The laptop joins by a token in a file, and is revoked in the end.
 func TestALaptopRemembersItsCluster(t *testing.T) {
 	dir := home(t)
 	key, tokenFile := filepath.Join(dir, "key"), filepath.Join(dir, "token")

@@ -366,7 +366,7 @@ type PeerDead struct {
 	// Exited says that the peer has said goodbye. Otherwise it may only be frozen or cut off.
 	Exited bool
 
-	// Refused says that its machine refuses connections, or that it was expelled. That proves nothing, since a
+	// Refused says that its machine refuses connections, or that it was revoked. That proves nothing, since a
 	// firewall refuses too. But such a peer is not waited for.
 	Refused bool
 

@@ -50,7 +50,7 @@ type Proof uint8
 const (
 	NoProof       Proof = iota
 	ProofGrace          // It has been silent for longer than the grace period.
-	ProofRefusal        // Its machine refuses connections, or it was expelled. A firewall can refuse too.
+	ProofRefusal        // Its machine refuses connections, or it was revoked. A firewall can refuse too.
 	ProofRestart        // Another process has appeared under its ID.
 	ProofGoodbye        // It has said that it stops.
 	ProofPerson         // Somebody has said that it will not come back.

@@ -210,7 +210,7 @@ func (c Certificate) validAt(now time.Time) error {
 }
 
 // grace is how long after its end the certificate can be exchanged. Those of 0.1.0
-// lasted a day, and its deny lists forget a peer four months after its expulsion.
+// lasted a day, and its deny lists forget a peer four months after its revocation.
 func (c Certificate) grace() time.Duration {
 	if c.NotAfter.Sub(c.NotBefore) > LapsedGrace {
 		return longGrace

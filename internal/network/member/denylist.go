@@ -14,7 +14,7 @@ import (
 // Limits of deny lists.
 const (
 	// MaxDenied limits a deny list. An entry is dropped once none of its peer's certificates can be
-	// used or renewed, so this is a limit on expulsions within about three years.
+	// used or renewed, so this is a limit on revocations within about three years.
 	MaxDenied = 4096
 
 	deniedFor     = MaxTTL + longGrace + day
@@ -29,13 +29,13 @@ var (
 	ErrDenyListFull = errors.New("the deny list is full")
 )
 
-// Denied is a peer that was expelled, or a token that was revoked.
+// Denied is a peer that was revoked, or a token that was revoked.
 type Denied struct {
 	Peer  peer.ID
 	Since time.Time // whole seconds
 }
 
-// DenyList names the expelled peers, which are refused, whatever certificates they have. A list
+// DenyList names the revoked peers, which are refused, whatever certificates they have. A list
 // replaces those with a lower epoch.
 type DenyList struct {
 	Cluster string
@@ -157,7 +157,7 @@ func (a *Authority) Deny(prev DenyList, now time.Time, peers ...peer.ID) (DenyLi
 }
 
 // merge signs a new list with the peers of both x and y, so that nothing is lost when two key
-// holders expel at the same time.
+// holders revoke at the same time.
 func (a *Authority) merge(x, y DenyList, now time.Time) (DenyList, error) {
 	d := DenyList{Cluster: a.ClusterID(), Epoch: max(x.Epoch, y.Epoch) + 1}
 	for _, e := range slices.Concat(x.Peers, y.Peers) {

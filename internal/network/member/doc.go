@@ -1,5 +1,5 @@
 // Package member owns who may be in a cluster: the cluster's key, certificates, tokens, invites
-// and expulsions.
+// and revocations.
 //
 // # Certificates
 //
@@ -37,10 +37,10 @@
 // not keep it from working twice. The use is on disk before the answer is sent. The same newcomer
 // may ask again until the invite expires, because the answer can be lost.
 //
-// # Expulsion
+// # Revocation
 //
 // The [DenyList] is signed and numbered. Members exchange it when they connect, and disconnect the
-// peers on it. If two key holders expel at once, members obey both lists until a key holder merges them. A list that
+// peers on it. If two key holders revoke at once, members obey both lists until a key holder merges them. A list that
 // counts besides the one in force is called a rival.
 //
 // # One machine

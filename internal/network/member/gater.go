@@ -8,7 +8,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// Gater refuses whoever was expelled, and connections of transports that do not
+// Gater refuses whoever was revoked, and connections of transports that do not
 // check membership in their handshake.
 func (m *Membership) Gater() connmgr.ConnectionGater { return gater{m} }
 
@@ -17,7 +17,7 @@ const throughRelay = "p2p-circuit"
 
 type gater struct{ m *Membership }
 
-// InterceptPeerDial refuses to dial an expelled peer.
+// InterceptPeerDial refuses to dial a revoked peer.
 func (g gater) InterceptPeerDial(p peer.ID) bool { return !g.m.Denied(p) }
 
 // InterceptAddrDial allows all: addresses say nothing about membership.
@@ -26,7 +26,7 @@ func (g gater) InterceptAddrDial(peer.ID, ma.Multiaddr) bool { return true }
 // InterceptAccept allows all: nobody is known yet.
 func (g gater) InterceptAccept(network.ConnMultiaddrs) bool { return true }
 
-// InterceptSecured refuses an expelled peer.
+// InterceptSecured refuses a revoked peer.
 func (g gater) InterceptSecured(_ network.Direction, p peer.ID, _ network.ConnMultiaddrs) bool {
 	return !g.m.Denied(p)
 }

@@ -119,7 +119,7 @@ func TestAMemberWhoseClockIsBehindSaysSo(t *testing.T) {
 	}
 }
 
-func TestExpelledGetNoConnection(t *testing.T) {
+func TestRevokedGetNoConnection(t *testing.T) {
 	for name, addr := range transports {
 		t.Run(name, func(t *testing.T) {
 			a := testAuthority(1)

@@ -49,7 +49,7 @@ type KeeperConfig struct {
 	Addrs func() []string
 	// TTL is the lifetime of the certificates that this peer issues. Default: DefaultTTL.
 	TTL time.Duration
-	// Logger logs renewals and expulsions. Default: discard.
+	// Logger logs renewals and revocations. Default: discard.
 	Logger *slog.Logger
 	// Disk is told of writes that fail.
 	Disk *disk.Monitor
@@ -182,9 +182,9 @@ func (k *Keeper) sweeping(ctx context.Context) {
 	}
 }
 
-// Expel removes a peer from the cluster. When it returns, the new deny list is in force here and on
+// Revoke removes a peer from the cluster. When it returns, the new deny list is in force here and on
 // its way to all connected members. It needs the cluster's key.
-func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
+func (k *Keeper) Revoke(p peer.ID) (DenyList, error) {
 	if p == k.m.self {
 		return DenyList{}, fmt.Errorf("revoke peer %s: that is this peer itself", p)
 	}
@@ -195,14 +195,14 @@ func (k *Keeper) Expel(p peer.ID) (DenyList, error) {
 	return list, nil
 }
 
-// Revoke is Expel for a token: nobody joins by it any more. With members, all who did are expelled.
+// Revoke is Revoke for a token: nobody joins by it any more. With members, all who did are revoked.
 func (k *Keeper) Revoke(token string, members bool) (DenyList, error) {
 	if !IsTokenID(token) {
 		return DenyList{}, errors.New("revoke a token: its ID has 16 lower-case letters and digits")
 	}
 	entries := []peer.ID{tokenEntry(revokedToken, token)}
 	if members {
-		entries = append(entries, tokenEntry(expelledToken, token))
+		entries = append(entries, tokenEntry(revokedToken, token))
 	}
 	list, err := k.deny(entries...)
 	if err != nil {

@@ -119,9 +119,9 @@ func TestRenewalNeedsTheKey(t *testing.T) {
 	}
 }
 
-// An expelled member is disconnected everywhere, by those that do not hold the
+// A revoked member is disconnected everywhere, by those that do not hold the
 // key too, and does not come back.
-func TestExpelledMembersAreDisconnectedEverywhere(t *testing.T) {
+func TestRevokedMembersAreDisconnectedEverywhere(t *testing.T) {
 	a := testAuthority(1)
 	mx, my, mz := testMember(t, 11), testMember(t, 12), testMember(t, 13)
 	x, y, z := listen(t, mx, transports["tcp"]), listen(t, my, transports["quic"]), listen(t, mz, transports["tcp"])
@@ -137,7 +137,7 @@ func TestExpelledMembersAreDisconnectedEverywhere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := kx.Expel(z.ID()); err != nil {
+	if _, err := kx.Revoke(z.ID()); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "nobody is connected to the expelled", func() bool { return len(z.Network().Peers()) == 0 })
@@ -150,10 +150,10 @@ func TestExpelledMembersAreDisconnectedEverywhere(t *testing.T) {
 			t.Error("the expelled comes back")
 		}
 	}
-	if _, err := kx.Expel(x.ID()); err == nil {
+	if _, err := kx.Revoke(x.ID()); err == nil {
 		t.Error("a member expels itself")
 	}
-	if _, err := NewKeeper(KeeperConfig{Host: y, Membership: my}).Expel(x.ID()); !errors.Is(err, ErrNoAuthority) {
+	if _, err := NewKeeper(KeeperConfig{Host: y, Membership: my}).Revoke(x.ID()); !errors.Is(err, ErrNoAuthority) {
 		t.Errorf("a member without the key expels: %v", err)
 	}
 	// A member that was away learns it when it connects.
@@ -172,18 +172,18 @@ func reachBoth(t *testing.T, from, to host.Host) error {
 	return reach(t, from, to)
 }
 
-// Two holders of the key expel at the same time: both stay expelled.
-func TestTwoAuthoritiesExpelAtOnce(t *testing.T) {
+// Two holders of the key revoke at the same time: both stay revoked.
+func TestTwoAuthoritiesRevokeAtOnce(t *testing.T) {
 	a := testAuthority(1)
 	mx, my := testMember(t, 11), testMember(t, 12)
 	x, y := listen(t, mx, transports["tcp"]), listen(t, my, transports["tcp"])
 	kx, ky := keep(t, x, mx, a, nil), keep(t, y, my, a, nil)
 	_, p := testKey(t, 31)
 	_, q := testKey(t, 32)
-	if _, err := kx.Expel(p); err != nil {
+	if _, err := kx.Revoke(p); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ky.Expel(q); err != nil {
+	if _, err := ky.Revoke(q); err != nil {
 		t.Fatal(err)
 	}
 	if err := reach(t, x, y); err != nil {

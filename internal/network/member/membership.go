@@ -25,7 +25,7 @@ const MaxMembers = 16384
 var ErrTooManyMembers = errors.New("this peer has reached its limit of members")
 
 // Membership is a peer's place in a cluster: its own certificate, the cluster's
-// public key, who was expelled, and what connected members have shown. It is
+// public key, who was revoked, and what connected members have shown. It is
 // safe for concurrent use.
 type Membership struct {
 	key     crypto.PrivKey
@@ -171,16 +171,16 @@ func (m *Membership) DenyList() DenyList {
 	return m.denied
 }
 
-// Denied reports whether a peer was expelled.
+// Denied reports whether a peer was revoked.
 func (m *Membership) Denied(p peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.denies(p)
 }
 
-// Expelled is like Denied, but also knows those who were expelled with their token, if they were connected
+// Revoked is like Denied, but also knows those who were revoked with their token, if they were connected
 // then and that is less than an hour ago.
-func (m *Membership) Expelled(p peer.ID) bool {
+func (m *Membership) Revoked(p peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	_, ousted := m.ousted[p]
@@ -214,7 +214,7 @@ func (m *Membership) Check(p peer.ID, cert Certificate) error {
 }
 
 // RoleOf is the role of the member at the other end of a connection; ok is
-// false when it is no member any more: expelled, or its certificate lapsed.
+// false when it is no member any more: revoked, or its certificate lapsed.
 func (m *Membership) RoleOf(c network.Conn) (role Role, ok bool) {
 	cert, ok := m.CertificateOf(c.RemotePeer())
 	return cert.Role, ok

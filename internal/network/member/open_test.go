@@ -195,7 +195,7 @@ func TestOpenWithInviteAndAgain(t *testing.T) {
 	if _, err := open(t, cfg); err == nil {
 		t.Error("a kept membership serves another peer")
 	}
-	// An expelled peer does not start.
+	// A revoked peer does not start.
 	list, err := in.Authority.Deny(DenyList{}, time.Now(), o.Peer())
 	if err != nil {
 		t.Fatal(err)

@@ -13,8 +13,8 @@ import (
 // A deny list names tokens in the form of peer IDs that no key has. So releases that know no tokens
 // still keep such entries and pass them on.
 const (
-	revokedToken  = "token "   // nobody joins by it any more
-	expelledToken = "members " // those who did are expelled
+	revokedToken = "token "   // nobody joins by it any more
+	revokedToken = "members " // those who did are revoked
 )
 
 // maxRivals bounds the deny lists that count besides the one in force.
@@ -25,15 +25,15 @@ func tokenEntry(kind, id string) peer.ID {
 }
 
 // Token returns the ID of the token that an entry names in place of a peer, or "". With members, all
-// who joined by it are expelled.
+// who joined by it are revoked.
 func (d Denied) Token() (id string, members bool) {
 	h, err := multihash.Decode([]byte(d.Peer))
 	if err != nil || h.Code != multihash.IDENTITY {
 		return "", false
 	}
-	for _, kind := range []string{revokedToken, expelledToken} {
+	for _, kind := range []string{revokedToken, revokedToken} {
 		if id, ok := strings.CutPrefix(string(h.Digest), kind); ok && IsTokenID(id) {
-			return id, kind == expelledToken
+			return id, kind == revokedToken
 		}
 	}
 	return "", false
@@ -55,7 +55,7 @@ func (m *Membership) revocation(c Certificate) error {
 	switch {
 	case m.denies(c.Peer):
 		return ErrDenied
-	case c.Token != "" && m.denies(tokenEntry(expelledToken, c.Token)):
+	case c.Token != "" && m.denies(tokenEntry(revokedToken, c.Token)):
 		return fmt.Errorf("%w, with all who joined by token %s", ErrDenied, c.Token)
 	case c.provisional() && m.denies(tokenEntry(revokedToken, c.Token)):
 		return ErrTokenRevoked
@@ -74,7 +74,7 @@ func (m *Membership) revoked(c Certificate) error {
 
 // addRival makes a verified list count besides the one in force, if it names anybody else. Two lists
 // that were signed apart stay so until a holder of the key merges them, and neither may lose an
-// expulsion meanwhile. It reports whether the list was added; mu is held.
+// revocation meanwhile. It reports whether the list was added; mu is held.
 func (m *Membership) addRival(list DenyList) bool {
 	now := m.now()
 	m.rivals = slices.DeleteFunc(m.rivals, func(d DenyList) bool { return m.denied.covers(d.recent(now)) })

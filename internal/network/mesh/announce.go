@@ -35,7 +35,7 @@ func (m *Mesh) newTopic() (err error) {
 	return err
 }
 
-// mayAnnounce reports whether a member may broadcast an offer of resources, a rumour or an expulsion. Clients may not.
+// mayAnnounce reports whether a member may broadcast an offer of resources, a rumour or a revocation. Clients may not.
 func (m *Mesh) mayAnnounce(p peer.ID) bool {
 	cert, known := m.membership.CertificateOf(p)
 	return !known || cert.Role == member.RolePeer

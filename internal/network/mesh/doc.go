@@ -49,7 +49,7 @@
 //
 // # How news spreads
 //
-// Adverts, rumours, goodbyes and expulsions go by pubsub, which drops messages in silence. So
+// Adverts, rumours, goodbyes and revocations go by pubsub, which drops messages in silence. So
 // neighbours also compare what they know, and repair the gaps. A word goes from each peer to the
 // connected ones, because only a handshake proves a role. Loads change too often for pubsub, where
 // every message reaches every peer, and travel in digests.

@@ -76,7 +76,7 @@ func (h *linkHandler) Up(peer string, hello link.Hello) {
 }
 
 // Down handles the end of a link: it fails the open questions to the peer and tells the Handler. It reports the peer
-// dead if that has said goodbye or was expelled.
+// dead if that has said goodbye or was revoked.
 func (h *linkHandler) Down(peer, reason string) {
 	m := (*Mesh)(h)
 	left := m.roster.down(peer)
@@ -84,11 +84,11 @@ func (h *linkHandler) Down(peer, reason string) {
 	m.Swarm.Forget(peer)
 	m.cfg.Handler.LinkDown(peer, reason)
 	m.askSoon()
-	expelled := func(d member.Denied) bool { return d.Peer.String() == peer }
+	revoked := func(d member.Denied) bool { return d.Peer.String() == peer }
 	switch {
 	case left:
 		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "it left", Exited: true})
-	case slices.ContainsFunc(m.membership.AllDenied(), expelled):
+	case slices.ContainsFunc(m.membership.AllDenied(), revoked):
 		m.cfg.Handler.PeerDead(&msg.PeerDead{Peer: peer, Reason: "its membership was revoked", Refused: true})
 	}
 }

@@ -24,7 +24,7 @@ import (
 const (
 	memberSelf      = "SELF"
 	memberConnected = "CONNECTED"
-	memberExpelled  = "EXPELLED"
+	memberRevoked   = "EXPELLED"
 	tokenRevoked    = "REVOKED"
 )
 
@@ -56,9 +56,9 @@ func (m *Mesh) Members() (*ipc.Rows[ipc.MemberRow], error) {
 	for _, d := range m.membership.AllDenied() {
 		switch token, members := d.Token(); {
 		case token == "":
-			rows.Rows = append(rows.Rows, ipc.MemberRow{PeerID: d.Peer.String(), State: memberExpelled, Since: d.Since})
+			rows.Rows = append(rows.Rows, ipc.MemberRow{PeerID: d.Peer.String(), State: memberRevoked, Since: d.Since})
 		case members:
-			tokens[token] = ipc.MemberRow{Token: token, State: memberExpelled, Since: d.Since}
+			tokens[token] = ipc.MemberRow{Token: token, State: memberRevoked, Since: d.Since}
 		case tokens[token].State == "":
 			tokens[token] = ipc.MemberRow{Token: token, State: tokenRevoked, Since: d.Since}
 		}
@@ -252,8 +252,8 @@ func (m *Mesh) newKeeper() (err error) {
 	return err
 }
 
-// Expel puts a peer on the deny list and tells the cluster. It needs the cluster's key.
-func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
+// Revoke puts a peer on the deny list and tells the cluster. It needs the cluster's key.
+func (m *Mesh) Revoke(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
 	if m.roster.clientAdvert(p.String()) != nil {
 		ctx, cancel := context.WithTimeout(ctx, settleWait)
 		defer cancel()
@@ -266,10 +266,10 @@ func (m *Mesh) Expel(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
 	if cert, ok := m.membership.CertificateOf(p); ok {
 		p = cert.Member() // a client could replace any one of its bridges
 	}
-	return m.deny(ctx, &ipc.Revoked{PeerID: p.String()}, func() (member.DenyList, error) { return m.keeper.Expel(p) })
+	return m.deny(ctx, &ipc.Revoked{PeerID: p.String()}, func() (member.DenyList, error) { return m.keeper.Revoke(p) })
 }
 
-// Revoke is Expel for a token. With members, all who joined by it are expelled too.
+// Revoke is Revoke for a token. With members, all who joined by it are revoked too.
 func (m *Mesh) Revoke(ctx context.Context, token string, members bool) (*ipc.Revoked, error) {
 	return m.deny(ctx, &ipc.Revoked{Token: token},
 		func() (member.DenyList, error) { return m.keeper.Revoke(token, members) })

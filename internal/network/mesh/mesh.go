@@ -251,7 +251,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 	}
 	wg.Wait()
 	m.work.Wait() // nothing begins any more: the links have ended
-	m.forgetExpelled()
+	m.forgetRevoked()
 	err := errors.Join(errors.Join(errs...), m.known.save())
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(m.DHT.Close(), m.host.Close()) }()

@@ -185,7 +185,7 @@ func (m *Mesh) describeAbsent(r *ipc.NodeRow) {
 	r.Evidence = p.Reason
 	r.AbsentSince = p.Since
 	switch {
-	case m.isExpelled(r.PeerID):
+	case m.isRevoked(r.PeerID):
 		r.State = "EXPELLED"
 	case !p.Missed(), m.known.get(r.PeerID).Left: // the goodbye may be on its way to the table
 		r.State = "LEFT"

@@ -65,7 +65,7 @@ func (m *Mesh) isAwaited(id string) bool {
 // them, and did not record who has left.
 func (m *Mesh) lost() []string {
 	lost := m.unlinked(func(p *knownPeer) bool {
-		return p.Incarnation != 0 && m.cfg.Handler.Presence(p.Peer).Missed() && !m.isExpelled(p.Peer)
+		return p.Incarnation != 0 && m.cfg.Handler.Presence(p.Peer).Missed() && !m.isRevoked(p.Peer)
 	})
 	slices.Sort(lost)
 	return lost
@@ -103,7 +103,7 @@ func (m *Mesh) MayReturn() []string {
 	return all
 }
 
-func (m *Mesh) isExpelled(id string) bool {
+func (m *Mesh) isRevoked(id string) bool {
 	p, err := peer.Decode(id)
-	return err == nil && m.membership.Expelled(p)
+	return err == nil && m.membership.Revoked(p)
 }

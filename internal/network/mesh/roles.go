@@ -28,7 +28,7 @@ func (m *Mesh) RoleOf(id string) member.Role {
 		return cert.Role
 	}
 	if m.host.Network().Connectedness(p) == network.Connected {
-		return "" // expelled, or its certificate has lapsed
+		return "" // revoked, or its certificate has lapsed
 	}
 	return roleIn(m.roster.clientAdvert(id))
 }

@@ -49,16 +49,16 @@ func (m *Mesh) search(ctx context.Context) error {
 func (m *Mesh) tidy(now time.Time) {
 	m.known.confirmLinks(now)
 	m.known.forget(now)
-	m.forgetExpelled()
+	m.forgetRevoked()
 	m.roster.forgetOld(now)
 	m.enterUnmet(now)
 	m.askSoon()
 	m.visitKeyHolder(now)
 }
 
-// forgetExpelled removes the expelled peers without a link from the remembered ones.
-func (m *Mesh) forgetExpelled() {
-	for _, id := range m.unlinked(func(p *knownPeer) bool { return m.isExpelled(p.Peer) }) {
+// forgetRevoked removes the revoked peers without a link from the remembered ones.
+func (m *Mesh) forgetRevoked() {
+	for _, id := range m.unlinked(func(p *knownPeer) bool { return m.isRevoked(p.Peer) }) {
 		m.known.remove(id)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
-// A peer that is expelled is disconnected and does not come back, and only a
-// peer with the cluster's key expels.
+// A peer that is revoked is disconnected and does not come back, and only a
+// peer with the cluster's key revokes.
 func TestRevoke(t *testing.T) {
 	t.Parallel()
 	key := filepath.Join(t.TempDir(), "cluster.key")
@@ -55,15 +55,15 @@ func TestRevoke(t *testing.T) {
 	for end := time.Now().Add(time.Minute); ; {
 		var nodes ipc.Rows[ipc.NodeRow]
 		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryNodes}, &nodes)
-		alive, expelled := 0, false
+		alive, revoked := 0, false
 		for _, n := range nodes.Rows {
 			if n.Alive {
 				alive++
 			} else {
-				expelled = n.PeerID == joined.Ready.ID && n.State == "EXPELLED"
+				revoked = n.PeerID == joined.Ready.ID && n.State == "EXPELLED"
 			}
 		}
-		if alive == 1 && expelled {
+		if alive == 1 && revoked {
 			break
 		}
 		if time.Now().After(end) {

@@ -75,7 +75,7 @@ func TestAPeerLearnsOfAGoodbyeThatItMissed(t *testing.T) {
 	})
 }
 
-func TestThoseExpelledWithTheirTokenAreNotMissed(t *testing.T) {
+func TestThoseRevokedWithTheirTokenAreNotMissed(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.found()
 		token := s.token("first", day)

@@ -38,7 +38,7 @@ func TestTheKeyLiesInASafeForMonths(t *testing.T) {
 		s.whole()
 		s.withKey("a", ipc.Query{Op: ipc.QueryRevoke, ID: s.id("first")}, &ipc.Revoked{})
 		s.Crash("a")
-		s.start("b", node.Config{}) // it was off, and learns of the expulsion from c
+		s.start("b", node.Config{}) // it was off, and learns of the revocation from c
 		s.whole()
 		s.start("first", node.Config{})
 		time.Sleep(20 * time.Second)
@@ -135,7 +135,7 @@ func TestATokenIsRevokedWithAllWhoJoinedByIt(t *testing.T) {
 }
 
 // No holder of the key is there to merge the two deny lists.
-func TestExpulsionsOnBothSidesOfAPartitionHold(t *testing.T) {
+func TestRevocationsOnBothSidesOfAPartitionHold(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.found("a", "b", "x", "y")
 		time.Sleep(5 * time.Second)
@@ -147,8 +147,8 @@ func TestExpulsionsOnBothSidesOfAPartitionHold(t *testing.T) {
 		s.whole()
 		time.Sleep(5 * time.Second)
 		for _, name := range []string{"a", "b"} {
-			for _, expelled := range []string{"x", "y"} {
-				s.powerCut(day, name, expelled)
+			for _, revoked := range []string{"x", "y"} {
+				s.powerCut(day, name, revoked)
 				time.Sleep(5 * time.Second)
 				s.whole(name)
 			}

@@ -148,7 +148,7 @@ func partAndHeal(t *testing.T, apart time.Duration) {
 	})
 }
 
-func TestAnExpulsionReachesEveryPeer(t *testing.T) {
+func TestARevocationReachesEveryPeer(t *testing.T) {
 	runLarge(t, func(s *site) {
 		s.ask("p1", ipc.Query{Op: ipc.QueryRevoke, ID: s.id("p2")}, &ipc.Revoked{})
 		others := slices.DeleteFunc(s.names(), func(name string) bool { return name == "p2" })

@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/node/internal/inspect"
 )
 
-// govern handles queries about membership. Only local commands may invite or expel. Otherwise any
+// govern handles queries about membership. Only local commands may invite or revoke. Otherwise any
 // member or task could admit whom it likes.
 func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (any, error) {
 	switch {
@@ -43,7 +43,7 @@ func (s *Server) members(ctx context.Context, a *inspect.Asker) (*ipc.Rows[ipc.M
 	return s.Mesh.Members()
 }
 
-// revoke expels a peer, named by its ID or the unique beginning of a known one, or revokes a token.
+// revoke revokes a peer, named by its ID or the unique beginning of a known one, or revokes a token.
 func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error) {
 	if s.Mesh == nil || s.Self.Membership.Loopback {
 		return nil, model.Fail(model.CodeRefused, "this peer is in no cluster, so there is no membership to revoke: "+
@@ -72,5 +72,5 @@ func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error)
 			return nil, err
 		}
 	}
-	return s.Mesh.Expel(ctx, p)
+	return s.Mesh.Revoke(ctx, p)
 }

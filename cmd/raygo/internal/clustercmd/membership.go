@@ -45,7 +45,7 @@ If the machine has the cluster key, create a new cluster.`,
 			case r.members && !member.IsTokenID(r.id):
 				return cli.Usagef("--members is for tokens, but the argument is neither a token's ID nor a file that " +
 					"contains a token")
-			case r.endsJobs && !r.expels():
+			case r.endsJobs && !r.revokes():
 				return cli.Usagef("--end-jobs applies to revoked members: add --members")
 			}
 			return r.run(cmd, s)
@@ -64,9 +64,9 @@ type revocation struct {
 	endsJobs bool
 }
 
-func (r *revocation) expels() bool { return r.members || !member.IsTokenID(r.id) }
+func (r *revocation) revokes() bool { return r.members || !member.IsTokenID(r.id) }
 
-// run revokes. It lists jobs before that, since those of an expelled owner vanish for a while, and afterwards, since
+// run revokes. It lists jobs before that, since those of a revoked owner vanish for a while, and afterwards, since
 // only then no more can come.
 func (r *revocation) run(cmd *cobra.Command, s *cli.Flags) error {
 	ctx := cmd.Context()
@@ -79,9 +79,9 @@ func (r *revocation) run(cmd *cobra.Command, s *cli.Flags) error {
 	if err != nil {
 		return err
 	}
-	e := expulsion{Jobs: []ipc.JobRow{}, UsersJobs: []ipc.JobRow{}}
+	e := revocation{Jobs: []ipc.JobRow{}, UsersJobs: []ipc.JobRow{}}
 	jobs := livingJobs{}
-	if r.expels() {
+	if r.revokes() {
 		e.IsPartial = !jobs.add(ctx, c)
 	}
 	q := ipc.Query{Op: ipc.QueryRevoke, ID: r.id}
@@ -91,7 +91,7 @@ func (r *revocation) run(cmd *cobra.Command, s *cli.Flags) error {
 	if e.Revoked, err = ask.One[ipc.Revoked](ctx, c, q); err != nil {
 		return err
 	}
-	if r.expels() {
+	if r.revokes() {
 		jobs.add(ctx, c)
 		e.pickJobs(jobs, before.Rows, r.user)
 	}
@@ -117,8 +117,8 @@ func revokedID(arg string) (id, user string) {
 	return strings.TrimSpace(arg), ""
 }
 
-// printRevoked says which peer was expelled or which token revoked. before lists the members as they were until then,
-// and members says that those who joined by the token were expelled too.
+// printRevoked says which peer was revoked or which token revoked. before lists the members as they were until then,
+// and members says that those who joined by the token were revoked too.
 func printRevoked(w io.Writer, r ipc.Revoked, before []ipc.MemberRow, members bool) {
 	if r.Token == "" {
 		fmt.Fprintf(w, "revoked %s; the deny list (epoch %d) names %s\n", r.PeerID, r.Epoch, show.Count(r.Denied))

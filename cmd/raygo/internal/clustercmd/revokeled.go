@@ -18,26 +18,26 @@ import (
 )
 
 const (
-	// maxJobs bounds each list of jobs that an expulsion looks through.
+	// maxJobs bounds each list of jobs that a revocation looks through.
 	maxJobs = 10_000
-	// takeOverWait is how long the jobs that an expelled peer has owned get to find their next owner.
+	// takeOverWait is how long the jobs that a revoked peer has owned get to find their next owner.
 	takeOverWait = time.Minute
 	cancelPause  = time.Second
 )
 
-// expulsion is what cluster revoke prints.
-type expulsion struct {
+// revocation is what cluster revoke prints.
+type revocation struct {
 	ipc.Revoked
 
-	// Jobs are those that the expelled members had submitted, and that had not ended.
+	// Jobs are those that the revoked members had submitted, and that had not ended.
 	Jobs []ipc.JobRow `json:"jobs"`
 	// UsersJobs belong to the same users, but came by another membership or do not say by which.
 	UsersJobs []ipc.JobRow `json:"other_jobs_of_user"`
 	// IsPartial says that there may be more jobs, at peers that did not answer.
 	IsPartial bool `json:"jobs_partial"`
 
-	// expelled has the IDs of the token and of the members.
-	expelled map[string]bool
+	// revoked has the IDs of the token and of the members.
+	revoked map[string]bool
 }
 
 // livingJobs has the jobs that have not ended, by ID. Among them are those that only host detached actors.
@@ -55,22 +55,22 @@ func (l livingJobs) add(ctx context.Context, c *ask.Client) (isWhole bool) {
 	return err == nil && !jobs.Truncated && jobs.Peers.Answered == jobs.Peers.Asked
 }
 
-// pickJobs finds the jobs that the expulsion concerns. members are as they were before it, and user is that of the
+// pickJobs finds the jobs that the revocation concerns. members are as they were before it, and user is that of the
 // token, if it is known.
-func (e *expulsion) pickJobs(jobs livingJobs, members []ipc.MemberRow, user string) {
-	expelled := map[string]bool{e.PeerID: true, e.Token: true}
-	delete(expelled, "")
-	e.expelled = expelled
+func (e *revocation) pickJobs(jobs livingJobs, members []ipc.MemberRow, user string) {
+	revoked := map[string]bool{e.PeerID: true, e.Token: true}
+	delete(revoked, "")
+	e.revoked = revoked
 	users := map[string]bool{"user " + user: true}
 	for _, m := range members {
-		if m.PeerID != "" && (expelled[m.PeerID] || expelled[m.Token]) {
-			expelled[m.PeerID] = true
+		if m.PeerID != "" && (revoked[m.PeerID] || revoked[m.Token]) {
+			revoked[m.PeerID] = true
 			users["user "+m.User] = true
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(jobs)) {
 		j := jobs[id]
-		if expelled[j.BelongsTo] || expelled[j.Member] || expelled[j.Token] {
+		if revoked[j.BelongsTo] || revoked[j.Member] || revoked[j.Token] {
 			e.Jobs = append(e.Jobs, j)
 			users[j.BelongsTo] = true
 		} else {
@@ -82,7 +82,7 @@ func (e *expulsion) pickJobs(jobs livingJobs, members []ipc.MemberRow, user stri
 		j := &e.Jobs[i]
 		// A client owns only its own jobs, and each of its bridges has another ID.
 		isItsBridge := func(m ipc.MemberRow) bool { return m.PeerID == j.PeerID && m.Role == string(member.RoleClient) }
-		if len(j.Followers) == 0 && (expelled[j.PeerID] || slices.ContainsFunc(members, isItsBridge)) {
+		if len(j.Followers) == 0 && (revoked[j.PeerID] || slices.ContainsFunc(members, isItsBridge)) {
 			j.State = ipc.JobStopped
 			j.Reason = "its owner's membership was revoked"
 		}
@@ -90,7 +90,7 @@ func (e *expulsion) pickJobs(jobs livingJobs, members []ipc.MemberRow, user stri
 }
 
 // endJobs cancels the jobs by force, since their code is no longer trusted to end when asked.
-func (e *expulsion) endJobs(ctx context.Context, c *ask.Client) error {
+func (e *revocation) endJobs(ctx context.Context, c *ask.Client) error {
 	for began := time.Now(); ; {
 		var errs []error
 		for i := range e.Jobs {
@@ -104,7 +104,7 @@ func (e *expulsion) endJobs(ctx context.Context, c *ask.Client) error {
 }
 
 // endJob cancels a job unless its row says that it is stopped, as it does after a success.
-func (e *expulsion) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) error {
+func (e *revocation) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) error {
 	if j.State == ipc.JobStopped {
 		return nil
 	}
@@ -118,11 +118,11 @@ func (e *expulsion) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) er
 	return nil
 }
 
-// giveUpVoters does what 'raygo recover PEER' does for the expelled peers that keep a job's log. The job cannot even
+// giveUpVoters does what 'raygo recover PEER' does for the revoked peers that keep a job's log. The job cannot even
 // end while it waits for them.
-func (e *expulsion) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobRow) {
+func (e *revocation) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobRow) {
 	for _, peer := range append([]string{j.PeerID, j.Member}, j.Followers...) {
-		if e.expelled[peer] {
+		if e.revoked[peer] {
 			// If this fails, the next cancel says what the job waits for.
 			_, _ = ask.One[[]ipc.WaitingJob](ctx, c, ipc.Query{Op: ipc.QueryRecover, ID: peer})
 		}
@@ -130,7 +130,7 @@ func (e *expulsion) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobR
 }
 
 // printJobs lists the jobs, and says how to end those that run.
-func (e *expulsion) printJobs(w io.Writer) {
+func (e *revocation) printJobs(w io.Writer) {
 	if len(e.Jobs) > 0 {
 		fmt.Fprintln(w, "\nJobs of the revoked members:")
 		show.Rows(w, e.Jobs, jobColumns, false)
