@@ -142,7 +142,7 @@ func (c *counters) around(lead time.Duration, rng *rand.Rand, callers []func()) 
 	}
 }
 
-// The laws of actors: one incarnation answers, each caller's order holds, and a call runs at most once.
+// The invariants of actors: one incarnation answers, each caller's order holds, and a call runs at most once.
 func TestACounterOfADetachedJobUnderFaults(t *testing.T) {
 	for seed := range testmode.Seeds(30) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -74,7 +74,7 @@ func newChaos(cfg Config, fatal func(string, ...any)) *chaos {
 	}
 }
 
-// step lets ev happen and checks the laws.
+// step lets ev happen and checks the invariants.
 func (w *chaos) step(ev msg.Event) []msg.Effect {
 	out := append([]msg.Effect(nil), w.c.Step(w.now, ev)...)
 	w.history = append(w.history, timed{w.now, ev, out})
@@ -82,7 +82,7 @@ func (w *chaos) step(ev msg.Event) []msg.Effect {
 		w.fatal("after %T %+v: %v", ev, ev, err)
 	}
 	if err := checkBusy(w.c); err != nil {
-		w.fatal("law 4 after %T %+v: %v", ev, ev, err)
+		w.fatal("invariant 4 after %T %+v: %v", ev, ev, err)
 	}
 	for _, e := range out {
 		w.see(e)
@@ -140,7 +140,7 @@ func (w *chaos) execute(e *msg.Execute) {
 	case k == nil:
 		w.fatal("Execute on worker %d, which is not there", e.Worker)
 	case w.dead[e.Task]:
-		w.fatal("law 8: task %d was cancelled for certain and is executed", e.Task.Seq())
+		w.fatal("invariant 8: task %d was cancelled for certain and is executed", e.Task.Seq())
 	case k.blocked:
 		w.fatal("Execute on blocked worker %d", k.id)
 	case w.final[e.Task] > 0:
@@ -167,19 +167,19 @@ func (w *chaos) stopped(e *msg.Stop) {
 	}
 }
 
-// told is law 1.
+// told is invariant 1.
 func (w *chaos) told(e *msg.Notify) {
 	if e.Value.Code == model.CodeObjectFreed {
 		return
 	}
 	old, ok := w.values[e.Object]
 	if ok && !reflect.DeepEqual(old, e.Value) && !w.lost[e.Object] {
-		w.fatal("law 1: object %d/%d was %+v and is %+v", e.Object.Task().Seq(), e.Object.Index(), old, e.Value)
+		w.fatal("invariant 1: object %d/%d was %+v and is %+v", e.Object.Task().Seq(), e.Object.Index(), old, e.Value)
 	}
 	w.values[e.Object] = e.Value
 }
 
-// cancelled is law 8.
+// cancelled is invariant 8.
 func (w *chaos) cancelled(e *msg.Cancelled) {
 	task, ok := w.asked[e.Request]
 	w.answers[e.Request]++
@@ -193,7 +193,7 @@ func (w *chaos) cancelled(e *msg.Cancelled) {
 	for _, k := range w.workers {
 		for _, x := range k.queue {
 			if x.Task == task {
-				w.fatal("law 8: cancel said %d and task %d is on worker %d", e.Outcome, task.Seq(), k.id)
+				w.fatal("invariant 8: cancel said %d and task %d is on worker %d", e.Outcome, task.Seq(), k.id)
 			}
 		}
 	}

@@ -24,7 +24,7 @@ type cluster struct {
 	runs   map[model.TaskID]int
 	where  map[model.TaskID]*site
 	byID   map[string]*site
-	quick  bool // do not check the laws after each step
+	quick  bool // do not check the invariants after each step
 	ranAt  func(model.TaskID)
 	onSend func(to string, m msg.Message)
 	onEnd  func(*site, *msg.Ended)

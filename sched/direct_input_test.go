@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Law 10: a peer is believed only about its own calls, and a route takes no value that the owner must know.
+// Invariant 10: a peer is believed only about its own calls, and a route takes no value that the owner must know.
 func TestRoutesRefuseWhatNoPeerWouldSend(t *testing.T) {
 	t.Run("a call of another process", func(t *testing.T) {
 		k := newTalk(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// These tests are about law 14, and about the order that programs expect beyond it: whoever has the result of a task
-// does not overtake the calls that the task has made. In each, the way through the owner is the slower one.
+// These tests are about invariant 14, and about the order that programs expect beyond it: whoever has the result of a
+// task does not overtake the calls that the task has made. In each, the way through the owner is the slower one.
 
 // The owner holds a call back until its caller's earlier puts have a copy.
 func TestADirectCallStaysBehindOneThatWaitsForACopy(t *testing.T) {

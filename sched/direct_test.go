@@ -292,7 +292,7 @@ func TestADirectCallOfAPastIncarnationIsNotRepeated(t *testing.T) {
 	}
 }
 
-// Law 14: an owner may have started the next incarnation by then.
+// Invariant 14: an owner may have started the next incarnation by then.
 func TestDirectCallsEndWithTheLeaseOfTheActorsPeer(t *testing.T) {
 	k := newTalk(t)
 	k.unlink(k.far, k.owner, time.Hour)

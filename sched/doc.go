@@ -29,7 +29,7 @@
 // A class is a remote function together with its options. A job's owner is the peer that has its state
 // and decides about its tasks, and an executor is a peer that runs them. An award is the owner's grant
 // of one task to one executor. Awards are numbered, so that a report about an earlier one can be
-// ignored. "Law 8" and the like refer to the numbered invariants in ARCHITECTURE.md.
+// ignored. "Invariant 8" and the like refer to the numbered invariants in ARCHITECTURE.md.
 //
 // # A step
 //

@@ -42,7 +42,7 @@ func TestWorkWithoutRetriesDoesNotRunAgainIfItsCancelIsLostWithItsOwner(t *testi
 	}
 }
 
-// Law 17: the checkpoint has what the call did before it stopped.
+// Invariant 17: the checkpoint has what the call did before it stopped.
 func TestACallWithACheckpointIsNotAppliedAgainIfItsCancelIsLost(t *testing.T) {
 	k := newTalkOf(t, (*site).startDetached)
 	actor := k.actorAt(k.add("outsider", 1, nil), withCheckpoints)

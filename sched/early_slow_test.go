@@ -11,7 +11,7 @@ import (
 	"github.com/raygo/raygo/internal/testmode"
 )
 
-// Law 16 for the owner's own peer: the counter and its callers outlast an outage of any owner.
+// Invariant 16 for the owner's own peer: the counter and its callers outlast an outage of any owner.
 func TestOwnersThatAreDeposedLoseNothing(t *testing.T) {
 	for seed := range testmode.Seeds(100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

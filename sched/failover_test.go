@@ -326,7 +326,7 @@ func TestNobodyTakesOver(t *testing.T) {
 	}
 }
 
-// Laws 1, 5 and 6 while links break, peers are cut off and owners die, with a
+// Invariants 1, 5 and 6 while links break, peers are cut off and owners die, with a
 // program that is attached to another peer than the owner.
 func TestOwnersAmongFaults(t *testing.T) {
 	for seed := range testmode.Seeds(100) {

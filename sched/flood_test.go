@@ -141,7 +141,7 @@ func TestArgumentsAndValuesAreBoundedInBytes(t *testing.T) {
 	s.failed(last, model.CodeStoreFull)
 }
 
-// law 9: the items of a fixed stream count while they wait for its end.
+// invariant 9: the items of a fixed stream count while they wait for its end.
 func TestHeldItemsAreBoundedInBytes(t *testing.T) {
 	const items = 600
 	s := newSim(t, 4, func(c *Config) { c.MaxValues = 1 << 20 })

@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/replica"
 )
 
-// Law 10: no peer can talk others into a new owner while the owner is there. After its death only
+// Invariant 10: no peer can talk others into a new owner while the owner is there. After its death only
 // its followers can. The same holds for the next owner.
 func TestImpostor(t *testing.T) {
 	tw := newCluster(t, 6, 2)
@@ -55,7 +55,7 @@ func TestImpostor(t *testing.T) {
 	next.all(ids)
 }
 
-// Law 10: only the owner of a job has copies of its objects made.
+// Invariant 10: only the owner of a job has copies of its objects made.
 func TestImpostorAsksForCopies(t *testing.T) {
 	tw := newCluster(t, 5, 2)
 	a := tw.sites[0].startDetached()

@@ -402,7 +402,7 @@ func TestClassesPastTheBound(t *testing.T) {
 	}
 }
 
-// Law 2 between peers: what a peer says under an award that is over changes
+// Invariant 2 between peers: what a peer says under an award that is over changes
 // nothing, though it has the task again.
 func TestStaleAwardFromAPeer(t *testing.T) {
 	tw := newCluster(t, 2, 1)

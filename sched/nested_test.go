@@ -141,7 +141,7 @@ func (s *sim) end(id model.TaskID, waits map[model.TaskID]int, parent map[model.
 // behaviours 50, 54, 55: 1000 parents of 3 children on 2 CPUs
 func TestManyParents(t *testing.T) {
 	s := newSim(t, 2, func(c *Config) { c.MaxWorkers = 16 })
-	s.nocheck = true // 4000 tasks: the laws are checked at the end
+	s.nocheck = true // 4000 tasks: the invariants are checked at the end
 	cl := s.define(opts())
 	level := map[model.TaskID]int{}
 	for range 1000 {

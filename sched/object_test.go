@@ -167,7 +167,7 @@ func TestReleasedArgument(t *testing.T) {
 	s.free()
 }
 
-// behaviour 148, law 6: many tiny tasks with their refs dropped leave nothing
+// behaviour 148, invariant 6: many tiny tasks with their refs dropped leave nothing
 func TestFlat(t *testing.T) {
 	s := newSim(t, 2)
 	s.nocheck = true

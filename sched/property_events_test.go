@@ -76,7 +76,7 @@ func (w *chaos) time(t *dice) {
 	w.do(&msg.Tick{})
 }
 
-// staleEvent is law 2: what is over changes nothing but dropping bytes.
+// staleEvent is invariant 2: what is over changes nothing but dropping bytes.
 func (w *chaos) staleEvent(t *dice) {
 	if len(w.stale) == 0 {
 		return
@@ -110,11 +110,11 @@ func (w *chaos) staleEvent(t *dice) {
 	before := w.c.Counts()
 	for _, e := range w.do(ev) {
 		if _, ok := e.(*msg.Delete); !ok {
-			w.fatal("law 2: stale %T had the effect %T%+v", ev, e, e)
+			w.fatal("invariant 2: stale %T had the effect %T%+v", ev, e, e)
 		}
 	}
 	if after := w.c.Counts(); before != after {
-		w.fatal("law 2: stale %T changed %+v to %+v", ev, before, after)
+		w.fatal("invariant 2: stale %T changed %+v to %+v", ev, before, after)
 	}
 }
 
@@ -190,7 +190,7 @@ func (w *chaos) memory(t *dice) {
 	}
 }
 
-// settleAll is laws 3, 5 and 6 when faults stop: workers answer everything,
+// settleAll is invariants 3, 5 and 6 when faults stop: workers answer everything,
 // every task ends, all comes back, and nothing that nobody holds is kept.
 func (w *chaos) settleAll() {
 	for range 2000 {
@@ -201,7 +201,7 @@ func (w *chaos) settleAll() {
 	}
 	w.c.Tasks(func(v *TaskView) bool {
 		full, _ := w.c.Task(v.ID)
-		w.fatal("law 5: task %d does not end: %+v", v.ID.Seq(), full)
+		w.fatal("invariant 5: task %d does not end: %+v", v.ID.Seq(), full)
 		return false
 	})
 	w.calm()
@@ -210,7 +210,7 @@ func (w *chaos) settleAll() {
 	total, free := w.c.Capacity()
 	for name := range total {
 		if total[name] != free[name] {
-			w.fatal("law 3: %s: %v of %v is free at rest", name, free[name], total[name])
+			w.fatal("invariant 3: %s: %v of %v is free at rest", name, free[name], total[name])
 		}
 	}
 	for r := range w.asked {
@@ -235,7 +235,7 @@ func (w *chaos) settleAll() {
 	}
 	for _, j := range w.c.jobs {
 		if j.records().Objects > 0 || j.records().Streams > 0 {
-			w.fatal("law 6: %d objects and %d streams are left", j.records().Objects, j.records().Streams)
+			w.fatal("invariant 6: %d objects and %d streams are left", j.records().Objects, j.records().Streams)
 		}
 	}
 	for _, id := range w.jobs {

@@ -37,9 +37,9 @@ func pick[T any](t *dice, xs []T, _ string) (x T, ok bool) {
 
 func chance(t *dice, percent int) bool { return t.n(0, 99) < percent }
 
-// Laws 1 to 6 and 8 of the design under random events, and that the same
+// Invariants 1 to 6 and 8 of the design under random events, and that the same
 // events have the same effects.
-func TestLaws(t *testing.T) {
+func TestInvariants(t *testing.T) {
 	checks := fmt.Sprint(testmode.Seeds(1500))
 	for name, value := range map[string]string{"rapid.checks": checks, "rapid.steps": "120"} {
 		if f := flag.Lookup(name); f.Value.String() == f.DefValue { // -rapid.checks and its like come first

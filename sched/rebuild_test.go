@@ -25,7 +25,7 @@ func (s *sim) rebuild(task model.TaskID) {
 	s.want(task.Object(0))
 }
 
-// law 1: neither Cancel nor the end of the call's context takes a result back.
+// invariant 1: neither Cancel nor the end of the call's context takes a result back.
 func TestCancelLeavesARebuildAlone(t *testing.T) {
 	s := simWithLineage(t)
 	task := s.submit(s.define(opts()))

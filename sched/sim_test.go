@@ -285,7 +285,7 @@ func (s *sim) state(t model.TaskID) model.TaskState {
 	return v.State
 }
 
-// free checks law 3 at rest: everything is back and nothing is left.
+// free checks invariant 3 at rest: everything is back and nothing is left.
 func (s *sim) free() {
 	s.t.Helper()
 	total, free := s.c.Capacity()
@@ -297,7 +297,7 @@ func (s *sim) free() {
 	}
 }
 
-// checkBusy is law 4 on a peer that is alone.
+// checkBusy is invariant 4 on a peer that is alone.
 func checkBusy(c *Core) error {
 	for _, cl := range c.classes {
 		if err := cl.run.CheckBusy(cl.backlog()); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Law 8: an owner sends a task off and dies before its followers hear of that.
+// Invariant 8: an owner sends a task off and dies before its followers hear of that.
 func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
@@ -47,7 +47,7 @@ func TestCancelOfATaskThatTheLastOwnerSentOff(t *testing.T) {
 	}
 }
 
-// Law 8: an owner that is cut off goes on starting tasks.
+// Invariant 8: an owner that is cut off goes on starting tasks.
 func TestCancelWhileTheLastOwnerIsCutOff(t *testing.T) {
 	tw := newCluster(t, 2, 1)
 	o := tw.add("o", 2, nil).startDetached()
@@ -78,7 +78,7 @@ func (s *site) mustCancel(id model.ObjectID, want model.CancelOutcome) {
 	}
 }
 
-// Law 9: broken links leave nothing behind at an executor.
+// Invariant 9: broken links leave nothing behind at an executor.
 func TestAnExecutorKeepsAClassOnce(t *testing.T) {
 	tw := newCluster(t, 3, 1)
 	o, x := tw.add("o", 0, nil).startDetached(), tw.sites[0]
@@ -94,7 +94,7 @@ func TestAnExecutorKeepsAClassOnce(t *testing.T) {
 	}
 }
 
-// Law 5: an executor rejoins an owner that resigns before it hears of that.
+// Invariant 5: an executor rejoins an owner that resigns before it hears of that.
 func TestRejoinAsTheOwnerResigns(t *testing.T) {
 	for i := range 20 {
 		tw := newCluster(t, 3, 1)

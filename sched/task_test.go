@@ -156,7 +156,7 @@ func TestPartsAsArgument(t *testing.T) {
 	s.expect("objects", s.objects(), 0)
 }
 
-// behaviour 108, law 2: a result with an old award changes nothing
+// behaviour 108, invariant 2: a result with an old award changes nothing
 func TestStaleAward(t *testing.T) {
 	s := newSim(t, 1)
 	cl := s.define(opts())
@@ -306,7 +306,7 @@ func TestATaskWhoseWorkerStartsCountsAsRunning(t *testing.T) {
 	s.expect("running", s.c.Counts().Running, 1)
 }
 
-// Law 9: the bound on unfinished tasks is said.
+// Invariant 9: the bound on unfinished tasks is said.
 func TestMaxTasks(t *testing.T) {
 	s := newSim(t, 1, func(c *Config) { c.MaxTasks = 3 })
 	cl := s.define(opts())

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Law 9: what one peer may have another keep has a bound, and what is past it is said.
+// Invariant 9: what one peer may have another keep has a bound, and what is past it is said.
 
 // The processes of a peer that are attached to jobs of another likewise: one past the
 // bound gets answers, and the next can attach when one has left.

@@ -256,14 +256,14 @@ func (c *Core) Counts() Counts {
 	return n
 }
 
-// Check returns the first breach of the laws that one core can break. Tests call it after every step.
+// Check returns the first breach of the invariants that one core can break. Tests call it after every step.
 func (c *Core) Check() error {
 	n := map[*peer]int{}
 	for _, p := range c.procs {
 		n[p.peer]++
 	}
 	for _, p := range c.peerOrder {
-		if p.procs != n[p] || n[p] > maxTheirProcs { // law 9
+		if p.procs != n[p] || n[p] > maxTheirProcs { // invariant 9
 			return fmt.Errorf("peer %s counts %d processes that are attached here; there are %d, and may be %d",
 				p.id, p.procs, n[p], maxTheirProcs)
 		}

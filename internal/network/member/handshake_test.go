@@ -92,7 +92,7 @@ func outsiders(t *testing.T) map[string]*Membership {
 	return all
 }
 
-// behaviour: law 10. An outsider gets no connection, whichever side dials.
+// behaviour: invariant 10. An outsider gets no connection, whichever side dials.
 func TestOutsidersGetNoConnection(t *testing.T) {
 	for name, addr := range transports {
 		for what, out := range outsiders(t) {

@@ -26,10 +26,10 @@ var (
 	// behaviourNote is what a test says of itself: behaviour 50, or behaviours
 	// 50, 51 and 52.
 	behaviourNote = regexp.MustCompile(`\bbehaviours? (\d+(?:(?:, | and |, and )\d+)*)`)
-	// lawRow is a line of the table of laws.
-	lawRow   = regexp.MustCompile(`^\| \d+\. `)
-	numberIn = regexp.MustCompile(`\d+`)
-	testIn   = regexp.MustCompile("`([^`]+)`")
+	// invariantRow is a line of the table of invariants.
+	invariantRow = regexp.MustCompile(`^\| \d+\. `)
+	numberIn     = regexp.MustCompile(`\d+`)
+	testIn       = regexp.MustCompile("`([^`]+)`")
 )
 
 // coverage is what the tests say of themselves.
@@ -143,32 +143,32 @@ func TestBehavioursAreThoseOfTheTests(t *testing.T) {
 	}
 }
 
-// TestLawsNameTheirTests does the same for the laws of ARCHITECTURE.md.
-func TestLawsNameTheirTests(t *testing.T) {
+// TestInvariantsNameTheirTests does the same for the invariants of ARCHITECTURE.md.
+func TestInvariantsNameTheirTests(t *testing.T) {
 	t.Chdir(moduleRoot)
 	c := covered(t)
 	text, err := os.ReadFile("ARCHITECTURE.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	laws := 0
+	invariants := 0
 	for line := range strings.SplitSeq(string(text), "\n") {
-		if !lawRow.MatchString(line) {
+		if !invariantRow.MatchString(line) {
 			continue
 		}
-		laws++
+		invariants++
 		tests := testIn.FindAllStringSubmatch(line, -1)
 		if len(tests) == 0 {
 			t.Errorf("ARCHITECTURE.md: no test is named for: %s", line)
 		}
 		for _, name := range tests {
 			if !c.tests[name[1]] {
-				t.Errorf("ARCHITECTURE.md: %s, named for a law, is no test", name[1])
+				t.Errorf("ARCHITECTURE.md: %s, named for an invariant, is no test", name[1])
 			}
 		}
 	}
-	if laws == 0 {
-		t.Error("ARCHITECTURE.md has no table of laws")
+	if invariants == 0 {
+		t.Error("ARCHITECTURE.md has no table of invariants")
 	}
 }
 

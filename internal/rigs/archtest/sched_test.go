@@ -36,7 +36,7 @@ var seeded = []string{"New", "NewPCG", "Rand", "PCG", "Source"}
 // anyOrder are functions of the core that go over a map where order cannot be
 // seen, though the test below cannot tell: each with the reason.
 var anyOrder = map[string]string{
-	"Check":        "the check of the laws: whichever broken law is named first, the test has failed",
+	"Check":        "the check of the invariants: whichever broken invariant is named first, the test has failed",
 	"checkRefs":    "the same",
 	"checkActors":  "the same",
 	"checkLedger":  "the same",

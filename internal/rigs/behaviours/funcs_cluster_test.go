@@ -62,7 +62,7 @@ func farBlobsFn(ctx context.Context, n int, pause time.Duration) iter.Seq2[[]byt
 func treeFn(ctx context.Context, depth, width int) (map[string]int, error) {
 	n := map[string]int{raygo.Info(ctx).Peer: 1}
 	if depth == 0 {
-		// On one peer the tree would then take longer than the 5 s for which law 4 lets other peers stay idle.
+		// On one peer the tree would then take longer than the 5 s for which invariant 4 lets other peers stay idle.
 		_, err := sleepFn(ctx, 200*time.Millisecond)
 		return n, err
 	}

@@ -1,6 +1,6 @@
 // Package drill tests whole peers where features and faults meet. A [Drill] is one combination of:
 // how a program is started, which features it uses, how many peers there are, one or two faults,
-// and the role of the machine that suffers each. Every drill is judged by the same laws, against a run of
+// and the role of the machine that suffers each. Every drill is judged by the same invariants, against a run of
 // the same program without a fault.
 //
 // Drills run on any [Cluster]. Package internal/rigs/sitetest has one in virtual time, and this

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// An excuse is a cost of a fault that the manual admits. The laws accept a difference from the run without a fault
-// only through [run.excused]. If the manual has no sentence for a difference, that difference is a bug.
+// An excuse is a cost of a fault that the manual admits. The invariants accept a difference from the run without a
+// fault only through [run.excused]. If the manual has no sentence for a difference, that difference is a bug.
 type excuse struct {
 	// what says what the drill has seen.
 	what string
@@ -68,7 +68,7 @@ var (
 		"A request to a name registry without a quorum fails with `ErrNotKnownYet`")
 )
 
-// excused returns applies, and counts a use of the excuse if that is true. Call it only after a law was found
+// excused returns applies, and counts a use of the excuse if that is true. Call it only after an invariant was found
 // broken, so that the count says how many drills would fail without the excuse.
 func (r *run) excused(e *excuse, applies bool) bool {
 	if applies && !r.excusesUsed[e] {

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	lawFiles = "a file that a task wrote can be fetched"
+	invariantFiles = "a file that a task wrote can be fetched"
 	// noteWrote says that a task has written the file of its round at the note's peer.
 	noteWrote = "wrote"
 )
@@ -124,7 +124,7 @@ func (r *run) fetchFiles(at string) {
 		}
 		if !slices.ContainsFunc(view.Files[name], isRight) {
 			r.t.Errorf("%s: %s lacks that of round %d, which %s wrote at %s; gaps: %q, silent: %q",
-				lawFiles, at, n.Round, r.nameOf(n.Peer), r.clock(n.Time), view.Gaps, found.Silent)
+				invariantFiles, at, n.Round, r.nameOf(n.Peer), r.clock(n.Time), view.Gaps, found.Silent)
 			return
 		}
 	}

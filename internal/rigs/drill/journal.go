@@ -47,7 +47,7 @@ type note struct {
 	Copy uint64
 }
 
-// errorKinds are the errors that the laws tell apart.
+// errorKinds are the errors that the invariants tell apart.
 var errorKinds = []error{
 	raygo.ErrNotKnownYet, raygo.ErrPeerDied, raygo.ErrOwnerDied, raygo.ErrWorkerCrashed, raygo.ErrObjectLost,
 	raygo.ErrActorUnavailable, raygo.ErrActorDied, raygo.ErrNoActor,
@@ -88,7 +88,7 @@ func (j Journal) write(ctx context.Context, n note, failure error) {
 
 // read returns the notes about one thing, in the order in which they were written.
 func (j Journal) read(about string) (notes []note) {
-	text, _ := os.ReadFile(string(j)) // the laws miss what cannot be read
+	text, _ := os.ReadFile(string(j)) // the invariants miss what cannot be read
 	prefix := []byte(`{"About":"` + about + `"`)
 	for line := range bytes.Lines(text) {
 		var n note

@@ -43,7 +43,7 @@ func (r *run) write(s *scribe, c *ipc.Conn) error {
 			return err
 		}
 		if got != s.answered {
-			r.t.Errorf("%s: at %s, %s reads %q after %q", lawKeys, r.clock(time.Now()), s.at, got, s.answered)
+			r.t.Errorf("%s: at %s, %s reads %q after %q", invariantKeys, r.clock(time.Now()), s.at, got, s.answered)
 		}
 		op := ipc.KeyPut
 		s.asked = fmt.Sprint(round)
@@ -72,7 +72,7 @@ func (r *run) checkKeys() {
 	r.rivals.Wait()
 	for _, s := range r.scribes {
 		if s.err != nil && !r.mayFailToAsk(s.at) {
-			r.t.Errorf("%s: a request about a key fails at %s: %v", r.law(), s.at, s.err)
+			r.t.Errorf("%s: a request about a key fails at %s: %v", r.invariant(), s.at, s.err)
 		}
 	}
 	r.Meet()
@@ -84,7 +84,7 @@ func (r *run) checkKeys() {
 					return err
 				}
 				if got != s.answered && got != s.asked {
-					r.t.Errorf("%s: %s has written %q, and %s reads %q", lawKeys, s.at, s.answered, at, got)
+					r.t.Errorf("%s: %s has written %q, and %s reads %q", invariantKeys, s.at, s.answered, at, got)
 				}
 				s.answered = got
 				s.asked = got

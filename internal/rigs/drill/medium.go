@@ -87,10 +87,10 @@ func (p Program) readKept(ctx context.Context) error {
 	for _, n := range p.Journal.read(noteKept) {
 		b, err := raygo.Get(ctx, raygo.RefOf[[]byte](ctx, n.Value))
 		if err != nil {
-			return fmt.Errorf("%s: read the value of round %d: %w", lawKept, n.Round, err)
+			return fmt.Errorf("%s: read the value of round %d: %w", invariantKept, n.Round, err)
 		}
 		if !bytes.Equal(b, bytes.Repeat([]byte{byte(n.Round)}, mediumSize)) {
-			return fmt.Errorf("%s: the value of round %d has changed", lawKept, n.Round)
+			return fmt.Errorf("%s: the value of round %d has changed", invariantKept, n.Round)
 		}
 	}
 	return nil

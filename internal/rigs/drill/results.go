@@ -11,7 +11,7 @@ import (
 func (r *run) checkResults(want map[string][]note) {
 	for _, n := range r.latest(noteEnded) {
 		if n.Err != "" && !r.excused(excuseRegistryUndecided, n.is(raygo.ErrNotKnownYet) && r.mayBeUndecided()) {
-			r.t.Errorf("%s: the program fails at %s: %s", r.law(), r.clock(n.Time), n.Err)
+			r.t.Errorf("%s: the program fails at %s: %s", r.invariant(), r.clock(n.Time), n.Err)
 		}
 	}
 	for _, name := range r.drill.Uses {
@@ -19,7 +19,7 @@ func (r *run) checkResults(want map[string][]note) {
 	}
 	ran := len(r.program.Journal.read(noteRan))
 	if ran > rounds*len(r.copies()) && !r.excused(excuseTaskRunsTwice, r.lost(r.owner) || r.lostVoters()) {
-		r.t.Errorf("%s: %d tasks without retries ran %d times", lawSilence, rounds, ran)
+		r.t.Errorf("%s: %d tasks without retries ran %d times", invariantSilence, rounds, ran)
 	}
 }
 
@@ -44,7 +44,7 @@ func (r *run) checkUse(name string, want []note) {
 		}
 		if !ok {
 			r.t.Errorf("%s: at %s round %d of %s gives %q %q, not %q",
-				r.law(), r.clock(n.Time), n.Round, name, n.Value+n.Err, n.Kinds, expected)
+				r.invariant(), r.clock(n.Time), n.Round, name, n.Value+n.Err, n.Kinds, expected)
 			return
 		}
 	}

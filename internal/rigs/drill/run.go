@@ -125,7 +125,7 @@ type run struct {
 	scribing chan struct{}
 }
 
-// Run runs the drill without its fault and with it, and fails the test if a law is broken.
+// Run runs the drill without its fault and with it, and fails the test if an invariant is broken.
 func (d Drill) Run(t *testing.T, rig Rig) {
 	want := map[string][]note{}
 	rig(t, func(t *testing.T, c Cluster) {
@@ -339,7 +339,7 @@ func (r *run) findRoles() {
 	slices.Sort(r.followers)
 	r.logf("job %s: program at %s, owner %s, followers %v, host %s", r.job, r.programAt, r.owner, r.followers, r.host)
 	if r.kinds[r.owner] != Server {
-		r.t.Errorf("%s: the laptop owns the job", lawLaptop)
+		r.t.Errorf("%s: the laptop owns the job", invariantLaptop)
 	}
 }
 

@@ -114,7 +114,7 @@ func (s *site) preferLeaving() raygo.Option {
 	return raygo.Strategy(raygo.NodeAffinity(s.id("leaving"), true))
 }
 
-// Law 19.
+// Invariant 19.
 func TestACordonedPeerServesWhatItsTasksWaitFor(t *testing.T) {
 	saved := raygo.Checkpoint(0)
 	needs := []string{

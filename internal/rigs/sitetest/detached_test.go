@@ -23,7 +23,7 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// The laws of detached jobs, with whole peers: what a job accepted can be had, and no answer about a job
+// The invariants of detached jobs, with whole peers: what a job accepted can be had, and no answer about a job
 // is ever taken back.
 
 const largeSize = 200 << 10

@@ -65,7 +65,7 @@ var drillSample = []string{
 	"laptop-detached,4-peers,everything,keys,kill,at-host,then-reject,then-at-host,1798980678047",
 }
 
-// Package drill has the laws, and the flags that choose other drills.
+// Package drill has the invariants, and the flags that choose other drills.
 func TestDrills(t *testing.T) {
 	var sample []string
 	step := testmode.Size(4, 1) // a drill takes seconds, so the gate has every fourth
@@ -78,7 +78,7 @@ func TestDrills(t *testing.T) {
 	runDrills(t, *fullMesh, sample)
 }
 
-// The laws hold where most links rest. .ci/run neighbours draws more drills.
+// The invariants hold where most links rest. .ci/run neighbours draws more drills.
 func TestDrillsWithTwoNeighbours(t *testing.T) {
 	sample := []string{
 		"peer-submitted,5-peers,everything,power-off,at-owner,1",

@@ -342,7 +342,7 @@ func TestMoreMediumValuesThanAreCopiedAtATimeOutlastTheirPeer(t *testing.T) {
 	})
 }
 
-// Law 19. The task has ended at its peer long before its results have crossed the slow link.
+// Invariant 19. The task has ended at its peer long before its results have crossed the slow link.
 func TestADrainWaitsForTheCopiesOfMediumResults(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}}, func(s *site) {
 		s.cluster("second")

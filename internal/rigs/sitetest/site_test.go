@@ -222,7 +222,7 @@ func (s *site) warns(at string, parts ...string) {
 	s.T.Errorf("no warning at %s has %q:\n%s", at, parts, all)
 }
 
-// whole is the law: within a minute each of these peers has a link to all the others, and to nobody else.
+// whole is the invariant: within a minute each of these peers has a link to all the others, and to nobody else.
 func (s *site) whole(names ...string) {
 	s.T.Helper()
 	if len(names) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// begins checks law 14 when a counter (the actor of these worlds) begins a call: a call runs at
+// begins checks invariant 14 when a counter (the actor of these worlds) begins a call: a call runs at
 // most once, and in its caller's order. It also checks that the call's stored arguments are in the
 // peer's store.
 func (s *service) begins(a *incarnation, e *msg.Execute) {
@@ -18,26 +18,26 @@ func (s *service) begins(a *incarnation, e *msg.Execute) {
 	case call.Actor != a.actor:
 		w.Fail("call %s of counter %d runs at counter %d", show(e.Task), call.Actor, a.actor)
 	case call.runs > 1 && (!call.retries || s.harmless):
-		w.Fail("law 14: call %s runs twice", show(e.Task))
+		w.Fail("invariant 14: call %s runs twice", show(e.Task))
 	case call.runs > 1: // its result may have been lost after later calls ran
 	case e.Task.Seq() < last:
-		w.Fail("law 14: call %s runs after number %d of its caller", show(e.Task), last)
+		w.Fail("invariant 14: call %s runs after number %d of its caller", show(e.Task), last)
 	default:
 		a.last[e.Task.Proc()] = e.Task.Seq()
 	}
 	for i := range e.Values {
 		if v := &e.Values[i].Value; v.Kind == msg.Stored && a.p.store[v.Store] == nil {
-			w.Fail("law 6: %s runs %s, and %s is not in its store", a.p.Name, show(e.Task), show(v.Store))
+			w.Fail("invariant 6: %s runs %s, and %s is not in its store", a.p.Name, show(e.Task), show(v.Store))
 		}
 	}
 }
 
-// failed records that a call has failed, and checks law 16: no call may fail while only links have
+// failed records that a call has failed, and checks invariant 16: no call may fail while only links have
 // broken, unless its counter was killed on purpose.
 func (s *service) failed(call *Call, v *msg.Value) {
 	call.Failed = v.Code
 	if s.keepsCalls() && !s.counters[call.Actor].killed {
-		s.w.Fail("law 16: only links have broken, and call %s has failed: %s", show(call.id), show(v))
+		s.w.Fail("invariant 16: only links have broken, and call %s has failed: %s", show(call.id), show(v))
 	}
 }
 
@@ -72,7 +72,7 @@ func (s *service) isAwaitedApart(id model.ObjectID) bool {
 	})
 }
 
-// checkGroups checks law 15 at the owner, and that no bundle moves while only links break.
+// checkGroups checks invariant 15 at the owner, and that no bundle moves while only links break.
 func (s *service) checkGroups() {
 	if s == nil || !s.j.owner.up {
 		return
@@ -85,9 +85,9 @@ func (s *service) checkGroups() {
 		}
 		switch {
 		case (v.State == "PENDING" || v.State == "REMOVED") && !absent:
-			s.w.Fail("law 15: a part of a group is placed: %+v", v)
+			s.w.Fail("invariant 15: a part of a group is placed: %+v", v)
 		case s.harmless && g.at != nil && !g.removed && !slices.Equal(g.at, v.At):
-			s.w.Fail("law 16: only links have broken, and a group that was at %v is %+v", g.at, v)
+			s.w.Fail("invariant 16: only links have broken, and a group that was at %v is %+v", g.at, v)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (s *service) checkQuiet() {
 	for _, call := range w.Calls {
 		if !call.Answered && call.Failed == 0 && (call.by.attached() || s.keepsCalls() && !s.killed(call.by)) {
 			v, _ := s.j.owner.core.Task(call.id)
-			w.Fail("law 5: call %s at %s, made at %s, has no answer: %s",
+			w.Fail("invariant 5: call %s at %s, made at %s, has no answer: %s",
 				show(call.id), call.by.p.Name, call.From, v.Reason)
 		}
 	}
@@ -107,7 +107,7 @@ func (s *service) checkQuiet() {
 	s.checkBundles(held)
 	for _, p := range w.peers {
 		if total, free := p.core.Capacity(); total[model.CPU]-free[model.CPU] != held[p] {
-			w.Fail("law 3: %s has %v of %v free, and its counters and bundles hold %v", p.Name, free, total, held[p])
+			w.Fail("invariant 3: %s has %v of %v free, and its counters and bundles hold %v", p.Name, free, total, held[p])
 		}
 	}
 }
@@ -133,17 +133,17 @@ func (s *service) checkCounters(held map[*Peer]float64) {
 		}
 		switch {
 		case s.harmless && (v.Restarts > 0 || (v.State == msg.ActorDead) != c.killed):
-			s.w.Fail("law 16: only links have broken, and counter %d is %+v", i, v)
+			s.w.Fail("invariant 16: only links have broken, and counter %d is %+v", i, v)
 		case v.State == msg.ActorAlive:
 			want = []string{v.Peer}
 			if v.Options.Group == nil {
 				held[s.w.byName[v.Peer]] += v.Options.CPU.Float()
 			}
 		case v.State != msg.ActorDead:
-			s.w.Fail("law 5: counter %d has not come back: %+v", i, v)
+			s.w.Fail("invariant 5: counter %d has not come back: %+v", i, v)
 		}
 		if !slices.Equal(at, want) {
-			s.w.Fail("law 14: counter %d has processes at %v, want %v", i, at, want)
+			s.w.Fail("invariant 14: counter %d has processes at %v, want %v", i, at, want)
 		}
 	}
 }
@@ -168,6 +168,6 @@ func (s *service) checkBundles(held map[*Peer]float64) {
 	slices.Sort(have)
 	slices.Sort(want)
 	if !slices.Equal(have, want) {
-		s.w.Fail("law 15: the peers hold the bundles %q, want %q", have, want)
+		s.w.Fail("invariant 15: the peers hold the bundles %q, want %q", have, want)
 	}
 }

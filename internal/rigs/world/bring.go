@@ -308,7 +308,7 @@ func (p *Peer) fetched(f *fetching) {
 			e.Denied[i] = ""
 		}
 	}
-	p.w.laws.notFound(p, e.Missing)
+	p.w.invariants.notFound(p, e.Missing)
 	e.Failure = model.Fail(model.CodeObjectLost, "%d argument(s) were not to be had", len(e.Missing))
 	p.step(e)
 }

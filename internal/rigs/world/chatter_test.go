@@ -242,7 +242,7 @@ func (x *chatProc) checkArrival(c *chat, e *msg.Execute) {
 	// An unordered actor gets calls without refs among their arguments in order too, and programs rely on that.
 	if !x.ch.unordered[x.actor] || len(c.deps) == 0 {
 		if c.id.Seq() < x.last[caller] {
-			w.Fail("law 14: call %s arrives after number %d of its caller", show(c.id), x.last[caller])
+			w.Fail("invariant 14: call %s arrives after number %d of its caller", show(c.id), x.last[caller])
 		}
 		x.last[caller] = c.id.Seq()
 	}
@@ -276,7 +276,7 @@ func newChatter(seed uint64, publishing msg.Publishing) *chatter {
 	}
 	w := New(d.cfg)
 	ch := &chatter{w: w, harmless: seed%3 != 2, procs: map[*worker]*chatProc{}}
-	w.intercept, w.laws.unswept = ch.intercept, true
+	w.intercept, w.invariants.unswept = ch.intercept, true
 	ch.j = w.Start(0, time.Second, ch.program())
 	ch.j.detached = seed%2 == 1
 	ch.j.open++
@@ -384,7 +384,7 @@ func (ch *chatter) run() error {
 			quiet = 0
 		}
 		if w.now > w.lastFault+20*time.Minute {
-			w.Fail("law 5: %d scripts of the program have not ended: %s", ch.roots, ch.left())
+			w.Fail("invariant 5: %d scripts of the program have not ended: %s", ch.roots, ch.left())
 		}
 	}
 	if w.err == nil {
@@ -409,18 +409,18 @@ func (ch *chatter) checkRest() {
 	w := ch.w
 	for _, c := range ch.chats {
 		if c.runs == 0 && !c.canFail() && ch.harmless {
-			w.Fail("law 5: call %s has never run", show(c.id))
+			w.Fail("invariant 5: call %s has never run", show(c.id))
 		}
 	}
 	for _, p := range w.peers {
 		if n := p.core.Counts(); n.PrivateObjects+n.Reporting+n.Ready > 0 || len(p.store) > 0 {
-			w.Fail("law 6: %s is left with %d stored objects and %+v", p.Name, len(p.store), n)
+			w.Fail("invariant 6: %s is left with %d stored objects and %+v", p.Name, len(p.store), n)
 		}
 	}
 	owner := ch.j.owner.core
 	for v := range owner.Objects {
 		if !slices.Contains(ch.actors, v.ID.Task()) {
-			w.Fail("law 6: the owner is left with object %s: %+v", show(v.ID), *v)
+			w.Fail("invariant 6: the owner is left with object %s: %+v", show(v.ID), *v)
 		}
 	}
 	if v := owner.Jobs()[0]; !w.faulty && v.Finished+v.Failed != len(ch.chats)+len(ch.actors) {
@@ -428,7 +428,7 @@ func (ch *chatter) checkRest() {
 	}
 }
 
-// Laws 1, 5, 6, 14 and 16 for the calls of workers, whenever their peers publish them.
+// Invariants 1, 5, 6, 14 and 16 for the calls of workers, whenever their peers publish them.
 func TestChatter(t *testing.T) {
 	for name, setting := range settings {
 		t.Run(name, func(t *testing.T) {

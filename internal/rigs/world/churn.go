@@ -67,7 +67,7 @@ func (c *Churn) Run() (*Churned, error) {
 	replaced := int(c.PerMinute * float64(c.Peers) * c.Span.Minutes())
 	cfg := c.config(replaced)
 	w := New(cfg)
-	w.laws.unswept = true
+	w.invariants.unswept = true
 	j := w.Start(c.Peers/2, warmUp, c.program())
 	if cfg.Sparse {
 		for i := range c.Watchers {

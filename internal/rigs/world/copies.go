@@ -25,7 +25,7 @@ const askAgain = 30 * time.Second
 
 // spread checks the promise of Replicas: there are as many copies as requested, or one on every
 // peer that has room.
-func (l *laws) spread() {
+func (l *invariants) spread() {
 	w := l.w
 	if w.hides || w.faulty && w.now-w.lastFault < 2*w.cfg.Detect {
 		for _, r := range l.copies {
@@ -61,7 +61,7 @@ func (l *laws) spread() {
 
 // copiesOf counts the peers within the owner's reach that keep an object, and those that could.
 // sending reports whether a holder's uplink is still busy, or the owner still dials a peer without a copy.
-func (l *laws) copiesOf(j *Job, id model.ObjectID) (have, could int, sending bool) {
+func (l *invariants) copiesOf(j *Job, id model.ObjectID) (have, could int, sending bool) {
 	for _, p := range l.w.peers {
 		if !p.answers() || p != j.owner && !l.w.linked(p, j.owner) {
 			continue

@@ -47,7 +47,7 @@ func costsOf(t *testing.T, seed uint64, p pattern, publishing msg.Publishing) co
 	return c
 }
 
-// Law 20: sending every call through the owner is the reference for what a program does and what it costs.
+// Invariant 20: sending every call through the owner is the reference for what a program does and what it costs.
 func TestPrivateCallsCostNoMoreThanPublishedOnes(t *testing.T) {
 	var seeds []uint64
 	if *firstWorkload == 1 { // A run from another seed gets only what it asks for.

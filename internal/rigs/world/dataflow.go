@@ -56,9 +56,9 @@ func (d *Dataflow) Measure() (*Flowed, error) {
 			Latency: 300 * time.Microsecond, Jitter: 400 * time.Microsecond, Bandwidth: d.Bandwidth, Switched: true,
 		},
 	})
-	w.laws.off = true
+	w.invariants.off = true
 	f := &Flowed{Ran: make([]int, len(d.Program.Tasks))}
-	w.laws.waits = func(r *run) {
+	w.invariants.waits = func(r *run) {
 		f.Ran[r.i] = r.k.p.index
 		f.PeakStored = max(f.PeakStored, w.storedBytes())
 	}

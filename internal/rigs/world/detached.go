@@ -99,7 +99,7 @@ func (j *Job) confirmed() {
 	}
 }
 
-// stays checks law 6 for a job that ended with its driver: no peer still has it.
+// stays checks invariant 6 for a job that ended with its driver: no peer still has it.
 func (j *Job) stays() {
 	w := j.w
 	if w.faulty && w.now-w.lastFault < 2*w.cfg.Detect {
@@ -112,7 +112,7 @@ func (j *Job) stays() {
 		}
 		for _, v := range p.core.Jobs() {
 			if v.ID == j.ID {
-				w.Fail("law 6: the driver of job %d is gone since %s, and %s still has %+v", j.n, goneAfter, p.Name, v)
+				w.Fail("invariant 6: the driver of job %d is gone since %s, and %s still has %+v", j.n, goneAfter, p.Name, v)
 			}
 		}
 	}
@@ -136,7 +136,7 @@ func (w *World) took(p *Peer, e *msg.JobTook) {
 }
 
 // outlive starts reading the values of detached jobs at their current owners.
-func (l *laws) outlive() {
+func (l *invariants) outlive() {
 	for _, j := range l.w.jobs {
 		if j.detached && j.gone && !j.over && j.reader == nil && l.w.now >= j.readAt && j.owner.answers() &&
 			j.ownerInc == j.owner.inc {

@@ -1,8 +1,8 @@
 // Package world owns a simulated cluster of sched cores. Its peers crash, freeze, lie and restart,
 // and its links lose messages and break. Workers, stores and drivers are simulated too. Everything
-// runs in virtual time from one seed, and the laws of the design are checked throughout.
+// runs in virtual time from one seed, and the invariants of the design are checked throughout.
 //
-// The laws are numbered as in ARCHITECTURE.md. A moment is a time.Duration since the world began.
+// The invariants are numbered as in ARCHITECTURE.md. A moment is a time.Duration since the world began.
 //
 // Some worlds without other faults have a detached job. Its driver leaves midway, its owners may
 // die, and its values are read at the last owner.

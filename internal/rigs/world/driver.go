@@ -33,7 +33,7 @@ func (p *Peer) value(n *msg.Notify, proc model.ProcID, f func(c content, failed 
 			return
 		}
 		if p.attached[proc] != nil {
-			p.w.laws.notFound(p, []model.ObjectID{id})
+			p.w.invariants.notFound(p, []model.ObjectID{id})
 			p.step(&msg.FetchLost{Proc: proc, Object: n.Object, Mode: n.Mode, Denied: lacks})
 		}
 	})
@@ -250,7 +250,7 @@ func (j *Job) cancelled(c *msg.Cancelled) {
 		return
 	}
 	delete(j.asked, c.Request)
-	j.w.laws.cancelled(j, i, c.Outcome)
+	j.w.invariants.cancelled(j, i, c.Outcome)
 	if j.open == 0 {
 		j.end()
 	}

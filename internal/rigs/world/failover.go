@@ -144,7 +144,7 @@ func (p *Peer) hasJob(id model.JobID) bool {
 func (j *Job) readHistory() {
 	w := j.w
 	if j.owner.client == nil {
-		w.Fail("law 5: nobody owns the job, long after the last fault")
+		w.Fail("invariant 5: nobody owns the job, long after the last fault")
 		return
 	}
 	for _, op := range w.History {
@@ -154,7 +154,7 @@ func (j *Job) readHistory() {
 		for _, op := range w.History {
 			for _, p := range w.peers {
 				if p.client != nil && p.client.open[op.Object] == op {
-					w.Fail("law 5: the Get of %s at %s, asked at %s, has no answer", show(op.Object), p.Name, op.From)
+					w.Fail("invariant 5: the Get of %s at %s, asked at %s, has no answer", show(op.Object), p.Name, op.From)
 				}
 			}
 		}

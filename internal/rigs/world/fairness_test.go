@@ -14,7 +14,7 @@ import (
 	"github.com/raygo/raygo/internal/testmode"
 )
 
-var contests = flag.Uint64("contests", 0, "seeds for each of the laws about owners; 0: as many as usual")
+var contests = flag.Uint64("contests", 0, "seeds for each of the invariants about owners; 0: as many as usual")
 
 func withCPUs(n int) Machine {
 	return Machine{
@@ -109,7 +109,7 @@ func TestGossipSaysWhomToAsk(t *testing.T) {
 	gpu := Ordinary(func(o *model.Options) { o.CPU, o.GPU = 0, model.Unit })
 	meanWait := func(gossip bool) (wait time.Duration) {
 		w := busyCluster(gossip, 3, gpu)
-		w.cfg.StarveAfter = time.Hour // asking at random does take longer than law 4 allows
+		w.cfg.StarveAfter = time.Hour // asking at random does take longer than invariant 4 allows
 		var jobs []*Job
 		for i := range tasks {
 			g := &Program{Classes: []Class{gpu}, Tasks: []Task{{Run: 100 * time.Millisecond}}}

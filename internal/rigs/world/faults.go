@@ -6,7 +6,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// fault notes that a planned fault begins or ends now. From then on the laws allow for what faults
+// fault notes that a planned fault begins or ends now. From then on the invariants allow for what faults
 // may cause.
 func (w *World) fault(format string, args ...any) {
 	w.faulty = true

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// idleMost is the bound of law 4. A peer with room for a waiting task starts some task within this
+	// idleMost is the bound of invariant 4. A peer with room for a waiting task starts some task within this
 	// time, unless a present fact is against it.
 	idleMost = 5 * time.Second
-	// idleCheckEvery is how often that is checked in a world without the other laws.
+	// idleCheckEvery is how often that is checked in a world without the other invariants.
 	idleCheckEvery = time.Second
 	// errorsRepeat is the number of failures in a row from which a peer looks broken.
 	errorsRepeat = 3
@@ -26,14 +26,14 @@ type idleness struct {
 	starts int
 }
 
-// watchIdleCPUs checks only the bound of law 4, from now on.
-func (l *laws) watchIdleCPUs() {
+// watchIdleCPUs checks only the bound of invariant 4, from now on.
+func (l *invariants) watchIdleCPUs() {
 	isWithheld := l.idleCPUs()
 	// Checks a second apart may each meet another task of a pipeline, which has only just become ready.
 	next := idleCheckEvery
 	for _, x := range l.idle {
 		if idle := l.w.now - x.since; idle > 0 && idle <= idleMost {
-			next = lawEvery
+			next = invariantEvery
 		}
 	}
 	// A wait may have begun just after one check, and end just before another.
@@ -44,9 +44,9 @@ func (l *laws) watchIdleCPUs() {
 	l.w.after(next, l.watchIdleCPUs)
 }
 
-// idleCPUs checks the bound of law 4. Unlike starving, it is not satisfied by tasks that start at other peers.
+// idleCPUs checks the bound of invariant 4. Unlike starving, it is not satisfied by tasks that start at other peers.
 // It reports whether a peer is idle because a last attempt is withheld from it.
-func (l *laws) idleCPUs() (isWithheld bool) {
+func (l *invariants) idleCPUs() (isWithheld bool) {
 	w, before, bound := l.w, l.idle, max(idleMost, l.w.cfg.StarveAfter)
 	l.idle = map[chance]idleness{}
 	l.chances(func(j *Job, class int, k chance) {
@@ -58,7 +58,7 @@ func (l *laws) idleCPUs() (isWithheld bool) {
 		}
 		l.idle[k] = x
 		if idle := w.now - x.since; idle > bound && idle > bound+j.factsAllow(class, k.peer) {
-			w.Fail("law 4: %s has had room for a task of %s for %s, and has started nothing; waiting are: %s",
+			w.Fail("invariant 4: %s has had room for a task of %s for %s, and has started nothing; waiting are: %s",
 				k.peer.Name, k.class, idle, l.demands())
 		}
 	})

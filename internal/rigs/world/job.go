@@ -44,7 +44,7 @@ type Job struct {
 	// sums are the values that the calls must return.
 	sums []uint64
 
-	// shaky marks the calls that may fail without breaking a law.
+	// shaky marks the calls that may fail without breaking an invariant.
 	shaky []bool
 
 	// open counts the calls and nested values that the driver still waits for. At 0 it exits.
@@ -277,7 +277,7 @@ func (j *Job) put(i int) {
 // replicate asks for copies of what a process has just put.
 func (p *Peer) replicate(proc model.ProcID, id model.ObjectID, n int) {
 	if o := p.has(id); n > 0 && o != nil {
-		p.w.laws.copies = append(p.w.laws.copies, &replicated{id: id, n: n})
+		p.w.invariants.copies = append(p.w.invariants.copies, &replicated{id: id, n: n})
 		p.step(&msg.Replicate{Proc: proc, Object: id, Copies: n})
 	}
 }
@@ -385,7 +385,7 @@ func (j *Job) Failed(i int) model.Code { return j.nodes[i].failed }
 func (j *Job) Object(i int) model.ObjectID { return j.id(i).Object(0) }
 
 // Places are the executions of a call, in order.
-func (j *Job) Places(i int) []Place { return j.w.laws.places[j.id(i)] }
+func (j *Job) Places(i int) []Place { return j.w.invariants.places[j.id(i)] }
 
 // Waited returns the time from a call's submission to its first execution, or -1 if it has not
 // begun.

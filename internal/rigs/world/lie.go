@@ -34,7 +34,7 @@ func (l *Lie) receive(p, from *Peer, message msg.Message) bool {
 		return false
 	}
 	for i := range m.Tasks {
-		p.w.laws.given(p, m.Tasks[i].Task)
+		p.w.invariants.given(p, m.Tasks[i].Task)
 	}
 	switch {
 	case p.w.chance(l.Refuse):
@@ -71,7 +71,7 @@ func (l *Lie) slander(p *Peer) {
 	if w.rng.IntN(3) == 0 {
 		task = model.NewTaskID(j.ID, model.ProcID(w.rng.Uint64()), uint32(w.rng.IntN(5)))
 	}
-	if j.owner == p || p.w.laws.wasGiven(p, task) {
+	if j.owner == p || p.w.invariants.wasGiven(p, task) {
 		return
 	}
 	m := l.garbage(w, j, task)

@@ -153,7 +153,7 @@ func (l *Load) Measure() (*Measured, error) {
 		})
 	}
 	w := New(cfg)
-	w.laws.off = true
+	w.invariants.off = true
 	as := l.arrivals()
 	m := &Measured{Tasks: len(as)}
 	m.Best, m.BestWaits = l.omniscient(as)
@@ -166,7 +166,7 @@ func (l *Load) Measure() (*Measured, error) {
 		g.Tasks = append(g.Tasks, Task{At: a.at, Run: a.run})
 	}
 	last := time.Duration(0)
-	w.laws.waits = func(r *run) {
+	w.invariants.waits = func(r *run) {
 		m.Waits = append(m.Waits, w.now-r.k.job.nodes[r.i].At)
 		last = max(last, w.now+r.task.Run)
 	}

@@ -43,7 +43,7 @@ func (p *Peer) memoLookup(e *msg.Memo) {
 		a := &msg.MemoAnswer{Task: e.Task, Award: e.Award}
 		if key := p.memoKey(e); key != "" {
 			if m := p.memos[key]; m != nil && p.good(m) {
-				p.w.laws.lacks(p, m)
+				p.w.invariants.lacks(p, m)
 				a.Value = m.value
 			} else {
 				p.asked[e.Task] = key
@@ -57,7 +57,7 @@ func (p *Peer) memoLookup(e *msg.Memo) {
 		if _, still := p.core.Task(e.Task); still {
 			p.w.Fail("the result of task %s is known, and %s does not settle it", show(e.Task), p.Name)
 		}
-		p.w.laws.known[e.Task] = true
+		p.w.invariants.known[e.Task] = true
 		p.w.Stats.Known++
 	})
 }
@@ -97,7 +97,7 @@ type parting struct {
 }
 
 // letGo records releases of values that memoized calls put, for error messages.
-func (l *laws) letGo(p *Peer, e *msg.Release) {
+func (l *invariants) letGo(p *Peer, e *msg.Release) {
 	for _, id := range e.Objects {
 		if old, ok := l.inMemos[id]; ok {
 			l.inMemos[id] = append(old, parting{p, e.Proc, l.w.now})
@@ -106,7 +106,7 @@ func (l *laws) letGo(p *Peer, e *msg.Release) {
 }
 
 // memos checks that the objects nested in a memoized result exist as long as the result is served.
-func (l *laws) memos() {
+func (l *invariants) memos() {
 	for _, p := range l.w.peers {
 		if !p.answers() {
 			continue
@@ -120,7 +120,7 @@ func (l *laws) memos() {
 }
 
 // lacks fails the world if an object nested in a memoized result is gone.
-func (l *laws) lacks(p *Peer, m *memo) {
+func (l *invariants) lacks(p *Peer, m *memo) {
 	for _, id := range m.nested {
 		if _, ok := p.core.Object(id); ok {
 			continue
@@ -132,7 +132,7 @@ func (l *laws) lacks(p *Peer, m *memo) {
 			}
 			text += fmt.Sprintf(" process %x of %s at %s", uint64(by.proc), by.peer.Name, by.at)
 		}
-		l.w.Fail("law 6: %s gives calls the result of memoized task %s, and object %s nested in it is there no "+
+		l.w.Fail("invariant 6: %s gives calls the result of memoized task %s, and object %s nested in it is there no "+
 			"more: %s", p.Name, show(m.task), show(id), text)
 		return
 	}

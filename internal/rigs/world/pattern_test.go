@@ -101,7 +101,7 @@ func newPatternRun(seed uint64, p pattern, publishing msg.Publishing) *patternRu
 	w := New(cfg)
 	r := &patternRun{pattern: p, carried: map[*chatProc]int{}, served: map[*chat]bool{}}
 	r.chatter = &chatter{w: w, harmless: !p.losesMachine, procs: map[*worker]*chatProc{}}
-	w.intercept, w.laws.unswept = r.intercept, true
+	w.intercept, w.invariants.unswept = r.intercept, true
 	g := &Program{}
 	define := func(isMethod bool) int {
 		o := model.Options{CPU: model.Unit, MaxRetries: p.retries, NumReturns: 1}

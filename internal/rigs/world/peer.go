@@ -107,7 +107,7 @@ type Peer struct {
 	steps int
 
 	// starts counts the executions that have begun here, and failures those of each class that have
-	// failed since its last success. endedAt is when the latest of each class has ended (law 4).
+	// failed since its last success. endedAt is when the latest of each class has ended (invariant 4).
 	starts   int
 	failures map[classKey]int
 	endedAt  map[classKey]time.Duration
@@ -268,7 +268,7 @@ func (p *Peer) step(ev msg.Event) {
 	p.steps++
 	w.trace.step(w.now, p.Name, ev, out)
 	if e, ok := ev.(*msg.Release); ok {
-		w.laws.letGo(p, e)
+		w.invariants.letGo(p, e)
 	}
 	if p.steps%w.cfg.CheckEvery == 0 {
 		if err := p.core.Check(); err != nil {
@@ -277,7 +277,7 @@ func (p *Peer) step(ev msg.Event) {
 		}
 	}
 	for _, e := range out {
-		w.laws.see(p, e)
+		w.invariants.see(p, e)
 	}
 	for _, e := range out {
 		p.carry(e)

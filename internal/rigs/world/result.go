@@ -37,7 +37,7 @@ func (r *run) sum() uint64 {
 		}
 		o := r.k.p.store[v.Store]
 		if o == nil {
-			w.Fail("law 6: %s executes %s and %s is not in its store", r.k.p.Name, show(r.x), show(v.Store))
+			w.Fail("invariant 6: %s executes %s and %s is not in its store", r.k.p.Name, show(r.x), show(v.Store))
 			return 0
 		}
 		return o.content.sum
@@ -109,7 +109,7 @@ func (r *run) put(sum uint64) model.ObjectID {
 		v = k.p.keep(id, k.p.w.storedSize(r.task.Puts), content{sum: sum})
 	}
 	if k.job.Program.Classes[r.task.Class].Options.Memoize {
-		k.p.w.laws.inMemos[id] = nil
+		k.p.w.invariants.inMemos[id] = nil
 	}
 	k.p.step(&msg.Put{Object: id, Proc: k.proc, Value: v})
 	k.p.replicate(k.proc, id, r.task.Copies)

@@ -24,7 +24,7 @@ func busiestInRing(t *testing.T, peers int) float64 {
 	}
 	w := New(cfg)
 	ch := &chatter{w: w, harmless: true, procs: map[*worker]*chatProc{}}
-	w.intercept, w.laws.unswept = ch.intercept, true
+	w.intercept, w.invariants.unswept = ch.intercept, true
 	ch.j = w.Start(0, time.Second, ch.program())
 	ch.j.open++
 	w.At(2*time.Second, func() {

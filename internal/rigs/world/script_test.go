@@ -57,7 +57,7 @@ func (s *script) begin() {
 		return
 	}
 	if c.runs > 1 && c.outcome != retriedError && (c.actor >= 0 || !ch.tasksMayRepeat) {
-		ch.w.Fail("law 14: call %s has no retries, and runs twice", show(c.id))
+		ch.w.Fail("invariant 14: call %s has no retries, and runs twice", show(c.id))
 	}
 	for _, dep := range c.deps {
 		i := slices.IndexFunc(s.x.Values, func(v msg.Resolved) bool { return v.ID == dep.id })
@@ -239,7 +239,7 @@ func (s *script) fetch(r *chatRef, then func()) {
 			case failed:
 				s.failed(r.of, r.id, &n.Value)
 			case v.sum != r.sum:
-				w.Fail("law 1: %s has a wrong value at %s", show(r.id), x.p.Name)
+				w.Fail("invariant 1: %s has a wrong value at %s", show(r.id), x.p.Name)
 			case r.of != nil && r.of.shape != streamed:
 				s.noteReturn(r.of)
 			}
@@ -275,7 +275,7 @@ func (s *script) noteReturn(of *chat) {
 func (s *script) failed(of *chat, id model.ObjectID, why *msg.Value) {
 	ch := s.proc.ch
 	if ch.harmless && !of.canFail() && !s.chat.isAbandoned() && !s.isStopped {
-		ch.w.Fail("law 16: %s has failed: %s", show(id), show(why))
+		ch.w.Fail("invariant 16: %s has failed: %s", show(id), show(why))
 	}
 }
 

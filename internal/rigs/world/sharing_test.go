@@ -57,7 +57,7 @@ func TestTwoUsersGetHalfEach(t *testing.T) {
 		{[]int{0, 2, 2}, time.Minute, time.Minute},
 	} {
 		w := New(Config{Seed: 1, Peers: Hosts(c.cpus...), CheckEvery: 1000, Share: true, Gossip: true})
-		w.laws.off = true
+		w.invariants.off = true
 		span, rng := 40*max(c.ann, c.bob), rand.New(rand.NewPCG(1, 1))
 		start := func(peer int, user string, run time.Duration) {
 			g := &Program{User: user, Classes: []Class{Ordinary()}}
@@ -71,7 +71,7 @@ func TestTwoUsersGetHalfEach(t *testing.T) {
 		}
 		start(1, "bob", c.bob)
 		got := map[string]float64{}
-		w.laws.waits = func(r *run) { got[r.k.job.Program.User] += r.task.Run.Seconds() }
+		w.invariants.waits = func(r *run) { got[r.k.job.Program.User] += r.task.Run.Seconds() }
 		if err := w.Run(span, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ const demandsChecked = 64
 
 // chances calls f for each waiting class and each peer that has room for it. It skips classes that may be
 // waiting for another class on purpose or for a transfer, and the time just after a fault.
-func (l *laws) chances(f func(j *Job, class int, k chance)) {
+func (l *invariants) chances(f func(j *Job, class int, k chance)) {
 	w := l.w
 	if w.now-w.lastFault < 3*w.cfg.Detect && w.faulty {
 		return
@@ -58,8 +58,8 @@ func (l *laws) chances(f func(j *Job, class int, k chance)) {
 	}
 }
 
-// starving checks law 4: a waiting task that fits a live peer starts within Config.StarveAfter.
-func (l *laws) starving() {
+// starving checks invariant 4: a waiting task that fits a live peer starts within Config.StarveAfter.
+func (l *invariants) starving() {
 	w := l.w
 	l.chances(func(_ *Job, _ int, k chance) { l.waits1(k) })
 	for k, x := range l.fits {
@@ -93,7 +93,7 @@ func (j *Job) isArgumentOf(class, producer int) bool {
 
 // setAside reports whether p may be keeping its free resources for a larger waiting class, which
 // does not fit there yet.
-func (l *laws) setAside(p *Peer, o *model.Options) bool {
+func (l *invariants) setAside(p *Peer, o *model.Options) bool {
 	total, free := p.core.Capacity()
 	mine := sched.Shape(o)
 	for _, j := range l.w.jobs {
@@ -120,7 +120,7 @@ func (l *laws) setAside(p *Peer, o *model.Options) bool {
 
 // waits1 notes that a chance exists now. It fails the world if the chance has lasted too long, with
 // no start of that class and none at that peer.
-func (l *laws) waits1(k chance) {
+func (l *invariants) waits1(k chance) {
 	now := l.w.now
 	x := l.fits[k]
 	class, onPeer := l.progress[k.class], l.progress[k.peer.Name]
@@ -129,14 +129,14 @@ func (l *laws) waits1(k chance) {
 		return
 	}
 	x.seen = now
-	if now-x.since > l.w.cfg.StarveAfter+lawEvery {
-		l.w.Fail("law 4: a task of %s fits %s and has not begun for %s; waiting are: %s",
+	if now-x.since > l.w.cfg.StarveAfter+invariantEvery {
+		l.w.Fail("invariant 4: a task of %s fits %s and has not begun for %s; waiting are: %s",
 			k.class, k.peer.Name, now-x.since, l.demands())
 	}
 }
 
 // demands describes the waiting tasks, for an error message.
-func (l *laws) demands() string {
+func (l *invariants) demands() string {
 	text := ""
 	for _, j := range l.w.jobs {
 		if !j.over && j.owner.answers() && j.begun > 0 {
@@ -152,7 +152,7 @@ func (l *laws) demands() string {
 }
 
 // room reports whether a peer could take a task at this moment.
-func (l *laws) room(j *Job, p *Peer, o *model.Options) bool {
+func (l *invariants) room(j *Job, p *Peer, o *model.Options) bool {
 	if !p.answers() || p.draining || p.m.Lie.any() || p != j.owner && !l.w.linked(p, j.owner) {
 		return false
 	}
@@ -169,7 +169,7 @@ func (l *laws) room(j *Job, p *Peer, o *model.Options) bool {
 }
 
 // suits reports whether a class's strategy allows a peer.
-func (l *laws) suits(p *Peer, o *model.Options) bool {
+func (l *invariants) suits(p *Peer, o *model.Options) bool {
 	switch s := &o.Strategy; s.Kind {
 	case model.StrategyAffinity:
 		if want := l.w.byName[s.Peer]; s.Peer != p.Name && (!s.Soft || want.up) {
@@ -196,8 +196,8 @@ func (j *Job) classNamed(function string) int {
 	return i
 }
 
-// rest checks laws 3, 5 and 6 after all jobs have ended.
-func (l *laws) rest() {
+// rest checks invariants 3, 5 and 6 after all jobs have ended.
+func (l *invariants) rest() {
 	w := l.w
 	for _, p := range w.peers {
 		if !p.answers() {
@@ -209,17 +209,17 @@ func (l *laws) rest() {
 		total, free := p.core.Capacity()
 		for name, q := range total {
 			if free[name] != q {
-				w.Fail("law 3: at rest %s has %v of %v %s free", p.Name, free[name], q, name)
+				w.Fail("invariant 3: at rest %s has %v of %v %s free", p.Name, free[name], q, name)
 			}
 		}
 		if n := p.core.Counts(); n.Unfinished != 0 || n.Ready != 0 || n.Running != 0 {
-			w.Fail("law 5: at rest %s has %+v", p.Name, n)
+			w.Fail("invariant 5: at rest %s has %+v", p.Name, n)
 		}
 		if jobs := p.core.Jobs(); len(jobs) > 0 {
 			w.Fail("at rest %s still has job %+v", p.Name, jobs[0])
 		}
 		for id := range p.store {
-			w.Fail("law 6: at rest %s has object %s", p.Name, show(id))
+			w.Fail("invariant 6: at rest %s has object %s", p.Name, show(id))
 		}
 		if len(p.workers) > 0 {
 			w.Fail("at rest %s has %d workers", p.Name, len(p.workers))
@@ -230,8 +230,8 @@ func (l *laws) rest() {
 	}
 }
 
-// once checks law 5: without faults, each task runs exactly once, plus once per planned failure.
-func (l *laws) once() {
+// once checks invariant 5: without faults, each task runs exactly once, plus once per planned failure.
+func (l *invariants) once() {
 	for _, j := range l.w.jobs {
 		for i := range j.nodes {
 			t := &j.Program.Tasks[i]
@@ -243,14 +243,14 @@ func (l *laws) once() {
 				continue
 			}
 			if n, want := l.begun[j.id(i)], 1+max(t.CrashFirst, t.FailFirst); n != want {
-				l.w.Fail("law 5: task %d of job %d ran %d times, want %d", i, j.n, n, want)
+				l.w.Fail("invariant 5: task %d of job %d ran %d times, want %d", i, j.n, n, want)
 			}
 		}
 	}
 }
 
 // repeatHasRun reports whether a repeat of a memoized task has run. It may overtake the task, and give it its result.
-func (l *laws) repeatHasRun(j *Job, task int) bool {
+func (l *invariants) repeatHasRun(j *Job, task int) bool {
 	for i := range j.nodes {
 		if j.Program.base(i) == task && l.begun[j.id(i)] > 0 {
 			return true
@@ -260,7 +260,7 @@ func (l *laws) repeatHasRun(j *Job, task int) bool {
 }
 
 // lies reports whether any peer of the world is dishonest.
-func (l *laws) lies() bool {
+func (l *invariants) lies() bool {
 	for _, p := range l.w.peers {
 		if p.m.Lie.any() {
 			return true
@@ -270,4 +270,4 @@ func (l *laws) lies() bool {
 }
 
 // Runs is how many executions of a call have begun.
-func (j *Job) Runs(i int) int { return j.w.laws.begun[j.id(i)] }
+func (j *Job) Runs(i int) int { return j.w.invariants.begun[j.id(i)] }

@@ -187,7 +187,7 @@ func (p *Peer) makeRoom() {
 	}
 }
 
-// crowdedFrom is the share from which a store counts as crowded (law 4).
+// crowdedFrom is the share from which a store counts as crowded (invariant 4).
 const crowdedFrom = 0.7
 
 // tellStoreUse tells the core how full the store is, if that has changed by much.

@@ -30,7 +30,7 @@ func TestUsersShareTheCluster(t *testing.T) {
 		slots, span := c.machines*c.cpus, 20*minute
 		peers := Hosts(append([]int{0}, slices.Repeat([]int{c.cpus}, c.machines)...)...)
 		w := New(Config{Seed: 1, Peers: peers, CheckEvery: 1 << 30, Share: true, Gossip: true})
-		w.laws.off = true
+		w.invariants.off = true
 		rng, annComes := rand.New(rand.NewPCG(1, 1)), 15*second
 		start := func(at time.Duration, user string, run time.Duration) {
 			g := &Program{User: user, Classes: []Class{Ordinary()}}
@@ -46,7 +46,7 @@ func TestUsersShareTheCluster(t *testing.T) {
 		start(second, "bob", c.bob)
 		start(annComes, "ann", c.ann)
 		got := map[string]float64{}
-		w.laws.waits = func(r *run) {
+		w.invariants.waits = func(r *run) {
 			got[r.k.job.Program.User] += max(0, min(w.now+r.task.Run, span)-max(w.now, annComes)).Seconds()
 		}
 		if err := w.Run(span, nil); err != nil {

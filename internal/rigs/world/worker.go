@@ -76,7 +76,7 @@ type run struct {
 
 // end marks an execution as over, whatever its outcome.
 func (r *run) end() {
-	r.k.p.w.laws.ran(r)
+	r.k.p.w.invariants.ran(r)
 	r.over = true
 	r.forget()
 }
@@ -176,7 +176,7 @@ func (k *worker) begin(ahead bool) {
 	if r.failsToLoad() {
 		return
 	}
-	k.p.w.laws.begins(r)
+	k.p.w.invariants.begins(r)
 	if ahead {
 		k.p.step(&msg.Started{Worker: k.id, Task: r.x.Task, Award: r.x.Award})
 	}
@@ -188,7 +188,7 @@ func (k *worker) begin(ahead bool) {
 // work has a run spend its time, and meet with its planned end.
 func (r *run) work() {
 	k, long := r.k, r.length()
-	crashes := k.p.w.laws.crashes
+	crashes := k.p.w.invariants.crashes
 	if max(int(r.x.Attempt), crashes[r.x.Task]) < r.task.CrashFirst || k.p.w.chance(r.task.Crash) {
 		r.later(time.Duration(float64(long)*k.p.w.rng.Float64()), func() {
 			crashes[r.x.Task]++

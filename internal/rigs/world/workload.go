@@ -133,31 +133,31 @@ func (wl *Workload) Config() Config {
 }
 
 // Run runs the workload in a world with cfg, which is wl.Config() or a variant of it. It fails if the program
-// takes longer than limit and Outcome.Withheld, gets a wrong value, or leaves a CPU idle against law 4.
+// takes longer than limit and Outcome.Withheld, gets a wrong value, or leaves a CPU idle against invariant 4.
 func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
 	w := New(cfg)
-	w.laws.off = true
+	w.invariants.off = true
 	wl.startTenants(w)
 	j := w.Start(0, WorkloadBegins, wl.Program)
 	if wl.Victim > 0 {
 		w.At(wl.CrashAt, func() { w.Crash(w.peers[wl.Victim], false) })
 	}
 	out := &Outcome{}
-	w.laws.waits = func(r *run) {
+	w.invariants.waits = func(r *run) {
 		if r.k.job == j {
 			out.Runs = append(out.Runs, Began{r.i, Place{r.k.p.index, w.now}})
 		}
 	}
-	w.laws.watchIdleCPUs()
+	w.invariants.watchIdleCPUs()
 	var err error
-	for err == nil && !j.sent && w.now < WorkloadBegins+limit+w.laws.withheld {
-		err = w.Run(WorkloadBegins+limit+w.laws.withheld, func() bool { return j.sent })
+	for err == nil && !j.sent && w.now < WorkloadBegins+limit+w.invariants.withheld {
+		err = w.Run(WorkloadBegins+limit+w.invariants.withheld, func() bool { return j.sent })
 	}
 	if err == nil && !j.sent {
 		err = fmt.Errorf("seed %d: after %s there is work left: %s", wl.Seed, limit, j.left())
 	}
 	out.Makespan, out.OwnerSteps = w.now-WorkloadBegins, j.owner.steps
-	out.Withheld = w.laws.withheld
+	out.Withheld = w.invariants.withheld
 	out.FullSurveys = j.owner.core.Counts().Reached[msg.BoundGraphSurvey]
 	return out, err
 }

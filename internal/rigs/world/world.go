@@ -45,7 +45,7 @@ type Config struct {
 	// Record, if set, makes a recorder for each incarnation of a peer.
 	Record func(peer string, made sched.Config) *transcript.Recorder
 
-	StarveAfter time.Duration // law 4: how long a task that fits may wait; 0: 2 s
+	StarveAfter time.Duration // invariant 4: how long a task that fits may wait; 0: 2 s
 }
 
 // Machine is a peer: what it offers, and how it behaves.
@@ -125,8 +125,8 @@ type World struct {
 	// switched counts the bytes of the transfers that have begun with Net.Switched.
 	switched uint64
 
-	laws  laws
-	trace trace
+	invariants invariants
+	trace      trace
 
 	// err is the first failure. It stops the run.
 	err error
@@ -161,7 +161,7 @@ func New(cfg Config) *World {
 		sessions: map[pair]*session{}, cuts: map[pair]int{}, group: make([]int, len(cfg.Peers)),
 		byJob: map[model.JobID]*Job{}, loss: cfg.Net.Loss,
 	}
-	w.laws.init(w)
+	w.invariants.init(w)
 	w.trace.init(cfg.KeepTrace)
 	for i := range cfg.Peers {
 		p := newPeer(w, i, &cfg.Peers[i])
@@ -175,7 +175,7 @@ func New(cfg Config) *World {
 	if cfg.Gossip {
 		w.startGossip()
 	}
-	w.after(lawEvery, w.laws.sweep)
+	w.after(invariantEvery, w.invariants.sweep)
 	return w
 }
 
@@ -197,13 +197,13 @@ func (w *World) Fail(format string, args ...any) {
 	}
 }
 
-// Err is the first law that was broken.
+// Err is the first invariant that was broken.
 func (w *World) Err() error { return w.err }
 
 // Transcript returns the last steps. If words are given, it keeps only steps that mention one.
 func (w *World) Transcript(words ...string) string { return w.trace.text(words) }
 
-// Run advances time to until. It stops early if a law is broken or ok returns true.
+// Run advances time to until. It stops early if an invariant is broken or ok returns true.
 func (w *World) Run(until time.Duration, ok func() bool) error {
 	for w.err == nil && len(w.queue.heap) > 0 && w.queue.heap[0].at <= until {
 		if ok != nil && ok() {
@@ -234,7 +234,7 @@ func (w *World) Finish(limit time.Duration) error {
 			break
 		}
 		if end >= max(w.lastFault, w.lastSubmit())+limit {
-			w.Fail("law 5: after %s without faults there is work left: %s", limit, w.left())
+			w.Fail("invariant 5: after %s without faults there is work left: %s", limit, w.left())
 		}
 	}
 	if w.err != nil {
@@ -246,12 +246,12 @@ func (w *World) Finish(limit time.Duration) error {
 			return err
 		}
 	}
-	w.laws.rest()
+	w.invariants.rest()
 	return w.err
 }
 
 // restAfter is how long a world without work and faults has to come to rest: the
-// bound of law 6, and the longest that a slot is kept.
+// bound of invariant 6, and the longest that a slot is kept.
 const restAfter = 6 * time.Second
 
 func (w *World) lastSubmit() time.Duration {

@@ -56,7 +56,7 @@ func TestTheCheckerFindsAnOldIncarnationAndARepeatedCount(t *testing.T) {
 	}
 }
 
-// Laws 14, 15 and 16, beside all others, under kills, freezes, partitions and restarts.
+// Invariants 14, 15 and 16, beside all others, under kills, freezes, partitions and restarts.
 func TestActorWorlds(t *testing.T) {
 	n := max(1, *count/10)
 	if testmode.Reduced() {
@@ -82,7 +82,7 @@ func actorWorld(t *testing.T, seed uint64, o world.Options) {
 	case len(w.Calls) < 20:
 		t.Errorf("the world has made only %d calls", len(w.Calls))
 	case !ofOneCounter(w.Calls):
-		t.Error("law 14: the answers are not those of one counter")
+		t.Error("invariant 14: the answers are not those of one counter")
 	}
 	if t.Failed() && *words != "" {
 		t.Logf("transcript:\n%s", w.Transcript(strings.Split(*words, ",")...))

@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/testmode"
 )
 
-// The laws hold when about half of the peers are up and cannot run tasks. Without other faults, no task
+// The invariants hold when about half of the peers are up and cannot run tasks. Without other faults, no task
 // fails because of them.
 func TestWorldsWithBrokenPeers(t *testing.T) {
 	n := *count / 4

@@ -123,7 +123,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// All laws of the design in worlds of 3 to 50 peers, most of them with faults.
+// All invariants of the design in worlds of 3 to 50 peers, most of them with faults.
 // behaviours 234, 235, 236, 108
 func TestWorlds(t *testing.T) {
 	seeds := kept(t)
@@ -142,7 +142,7 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// The same laws hold where most links rest. .ci/run neighbours has more seeds.
+// The same invariants hold where most links rest. .ci/run neighbours has more seeds.
 func TestTwoNeighbours(t *testing.T) {
 	o := world.Options{Neighbours: 2}
 	for seed := range testmode.Seeds(5) {
@@ -155,7 +155,7 @@ func TestTwoNeighbours(t *testing.T) {
 	}
 }
 
-// The same laws hold for values of medium size, which get second copies and travel in pipelines.
+// The same invariants hold for values of medium size, which get second copies and travel in pipelines.
 func TestMediumValues(t *testing.T) {
 	o := world.Options{Medium: true}
 	n := (*count + 7) / 8

@@ -46,7 +46,7 @@ func TestKeptProgramsAreBounded(t *testing.T) {
 	}
 }
 
-// Law 7: a program whose kept bytes were spoilt is not run; it is fetched anew.
+// Invariant 7: a program whose kept bytes were spoilt is not run; it is fetched anew.
 func TestASpoiltProgramIsNotRun(t *testing.T) {
 	good := []byte("#!/bin/true\n")
 	name := objects.SumBytes(good).String()

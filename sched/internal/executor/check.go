@@ -10,11 +10,11 @@ import (
 	"github.com/raygo/raygo/sched/internal/rank"
 )
 
-// Check returns the first breach of the laws that an executor can break. Tests call it after every
+// Check returns the first breach of the invariants that an executor can break. Tests call it after every
 // step.
 func (x *Executor) Check() error { return cmp.Or(x.checkLedger(), x.checkWorkers()) }
 
-// checkLedger is law 3: what is free and what is held add up to the totals.
+// checkLedger is invariant 3: what is free and what is held add up to the totals.
 func (x *Executor) checkLedger() error {
 	slots := map[*rank.Share]int{}
 	held := map[*ledger][]reservation{}
@@ -57,7 +57,7 @@ func (x *Executor) checkLedger() error {
 	return x.led.check(held[x.led], wholeDevices(len(x.led.devices)))
 }
 
-// check verifies law 3 for one ledger: given back, the held reservations make its totals exactly.
+// check verifies invariant 3 for one ledger: given back, the held reservations make its totals exactly.
 func (l *ledger) check(held []reservation, deviceTotal []model.Quantity) error {
 	sum := l.clone()
 	if slices.ContainsFunc(slices.Concat(l.deviceFree, l.free), func(q model.Quantity) bool { return q < 0 }) {
@@ -119,7 +119,7 @@ func (x *Executor) checkWorkers() error {
 	return nil
 }
 
-// CheckBusy is law 4 for a class on a peer that is alone: after a step, no task waits that could
+// CheckBusy is invariant 4 for a class on a peer that is alone: after a step, no task waits that could
 // start. from is as in Start.
 func (cl *Class) CheckBusy(from msg.Backlog) error {
 	x := cl.x

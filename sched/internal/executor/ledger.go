@@ -68,7 +68,7 @@ type amount struct {
 	q     model.Quantity
 }
 
-// ledger counts what is free. Law 3: free + held = total, exactly, for every
+// ledger counts what is free. Invariant 3: free + held = total, exactly, for every
 // resource at every moment.
 type ledger struct {
 	// names, total and free have one element for each resource except GPUs, at the same index.

@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// onWorker finds the attempt that a worker speaks of; nil if the news is stale (law 2).
+// onWorker finds the attempt that a worker speaks of; nil if the news is stale (invariant 2).
 func (x *Executor) onWorker(id msg.WorkerID, task model.TaskID, mark uint32) *attempt {
 	if w := x.workers[id]; w != nil {
 		for _, a := range w.queue {

@@ -12,7 +12,7 @@ import (
 	"github.com/raygo/raygo/sched/internal/rank"
 )
 
-// rig drives an executor by hand, and is its host. The laws are checked after every step.
+// rig drives an executor by hand, and is its host. The invariants are checked after every step.
 type rig struct {
 	t    *testing.T
 	x    *Executor

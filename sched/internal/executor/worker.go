@@ -333,7 +333,7 @@ func (x *Executor) workerFailed(e *msg.WorkerFailed) {
 	w.forget()
 }
 
-// workerGone handles the end of a process. Only now do its resources come back (law 3).
+// workerGone handles the end of a process. Only now do its resources come back (invariant 3).
 func (x *Executor) workerGone(e *msg.WorkerGone) {
 	w := x.workers[e.Worker]
 	if w == nil || w.proc == 0 {

@@ -105,7 +105,7 @@ func (t *Task) Assignment(a *msg.Assigned) {
 }
 
 // Awarded returns the task if an executor has it under that award, even if it is settled, and otherwise
-// nil. Every report of an executor passes this check, so stale ones change nothing (law 2).
+// nil. Every report of an executor passes this check, so stale ones change nothing (invariant 2).
 func (s *State) Awarded(id model.TaskID, award uint32) *Task {
 	if t := s.Task(id); t != nil && t.At != "" && t.Award == award {
 		return t

@@ -21,7 +21,7 @@ type Cancellation struct {
 	Closed bool
 
 	// Asked has one answer for each request to cancel the task. They are held back until it is
-	// certain whether the task has stopped (law 8).
+	// certain whether the task has stopped (invariant 8).
 	Asked []msg.Cancelled
 }
 
@@ -41,7 +41,7 @@ func (c *Cancellation) ask(e *Cancel) {
 }
 
 // apply cancels the task, or the calls, that the entry names. It leaves out a task that runs again for a
-// lost object, because that has finished once and somebody may have seen it (law 1).
+// lost object, because that has finished once and somebody may have seen it (invariant 1).
 func (e *Cancel) apply(s *State) {
 	if e.Why != nil {
 		for _, t := range e.calls(s) {

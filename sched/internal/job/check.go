@@ -65,7 +65,7 @@ func (s *State) checkActors() error {
 	return nil
 }
 
-// checkRefs is law 6: each object counts exactly what holds it. Every hold is weighed with a hash of
+// checkRefs is invariant 6: each object counts exactly what holds it. Every hold is weighed with a hash of
 // its object, so the sums agree only if all counts do.
 func (s *State) checkRefs() error {
 	var refs, pins, nested uint64

@@ -58,6 +58,6 @@
 // A class is a remote function together with its options. An award is the owner's numbered grant of
 // one task to one executor: a report that names an earlier award is ignored. A task is settled once
 // its outcome is decided. An incarnation is one process of an actor, from a start to the next restart.
-// A hold is one ref that a process has to an object, and a pin is one that a task has. "Law 8" and the
+// A hold is one ref that a process has to an object, and a pin is one that a task has. "Invariant 8" and the
 // like are the numbered invariants in ARCHITECTURE.md.
 package job

@@ -98,7 +98,7 @@ func (resumeStream) keepLineage(t *Task, outs []msg.Outcome, why msg.Value) {
 	st := t.stream
 	failed := why.Kind != msg.None
 	if failed {
-		// The items before a failure stay readable. But what was cancelled runs no more (law 8).
+		// The items before a failure stay readable. But what was cancelled runs no more (invariant 8).
 		onlyClosed := t.Cancel != nil && t.Cancel.Closed
 		if st.Produced == 0 || st.Fixed || why.Code == model.CodeCancelled && !onlyClosed {
 			return

@@ -8,7 +8,7 @@ import (
 )
 
 // Object is the record behind a ref: the value once there is one, and who still needs it. It goes
-// when nobody does (law 6).
+// when nobody does (invariant 6).
 type Object struct {
 	ID model.ObjectID
 
@@ -34,7 +34,7 @@ type Object struct {
 	// or if the class was dropped. See also privateMaker.
 	Maker uint32
 
-	// These count what keeps the object (law 6). Refs counts the holds of processes. TaskPins
+	// These count what keeps the object (invariant 6). Refs counts the holds of processes. TaskPins
 	// counts the unfinished tasks and the checkpoints that refer to it. Contained counts the
 	// objects that have it in Nested. Check verifies all three.
 	Refs      int32
@@ -148,7 +148,7 @@ func (o *Object) set(v msg.Value) {
 	}
 }
 
-// resolve gives an object its value, once (law 1). from is the peer that has the bytes, if it is stored.
+// resolve gives an object its value, once (invariant 1). from is the peer that has the bytes, if it is stored.
 func (s *State) resolve(from string, id model.ObjectID, v msg.Value, nested []model.ObjectID) {
 	if o := s.Object(id); o != nil && o.Value.Kind == msg.None {
 		o.fill(from, v, nested)

@@ -133,7 +133,7 @@ func TestAnArgumentIsKeptUntilItsReaderEnds(t *testing.T) {
 	}
 }
 
-// Law 2.
+// Invariant 2.
 func TestOnlyTheCurrentAwardCounts(t *testing.T) {
 	s := begin(t)
 	s.do(submit(1, plain), "ready 1")
@@ -239,7 +239,7 @@ func TestChildrenOfATaskThatRaisesGoOnUnlessTheJobHasTheFirstRules(t *testing.T)
 	}
 }
 
-// Law 8.
+// Invariant 8.
 func TestATaskThatIgnoresItsCancelLingers(t *testing.T) {
 	s := begin(t)
 	s.do(submit(1, plain), "ready 1")

@@ -252,7 +252,7 @@ func (o *Owner) act(result job.Result) {
 		o.stop(r)
 	case *job.Cancelled:
 		if t := o.task(r.Task); t.stray != 0 || t.inherited && o.log.MayHaveStrays() {
-			r.Answer.Outcome = model.CancelUnreachable // An earlier owner's attempt may still run (law 8).
+			r.Answer.Outcome = model.CancelUnreachable // An earlier owner's attempt may still run (invariant 8).
 		}
 		o.tell(&r.Answer)
 	case job.ItemAwaited:

@@ -168,7 +168,7 @@ func TestTimersDoNotKeepFinishedTasks(t *testing.T) {
 	}
 }
 
-// Law 8: an attempt that the log does not know runs until its executor reports its end.
+// Invariant 8: an attempt that the log does not know runs until its executor reports its end.
 func TestCancelWhileAStrayIsBeingStopped(t *testing.T) {
 	for ended, want := range map[bool]model.CancelOutcome{
 		false: model.CancelUnreachable, true: model.CancelNeverStarted,

@@ -39,7 +39,7 @@ type task struct {
 	inherited bool
 
 	// stray is the award of such an attempt while it is being stopped, or 0: see noteStray.
-	// Meanwhile a cancel cannot answer that the task runs nowhere (law 8).
+	// Meanwhile a cancel cannot answer that the task runs nowhere (invariant 8).
 	stray uint32
 
 	// killed is the award of the last attempt that was stopped by force. If the order has to be

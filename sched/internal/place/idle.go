@@ -8,7 +8,7 @@ import (
 )
 
 // The other files guess, and may leave a slot unused for the sake of a better place or order. This one bounds what
-// a wrong guess can cost (law 4). It knows none of their rules: it only sees that a turn has left room unused.
+// a wrong guess can cost (invariant 4). It knows none of their rules: it only sees that a turn has left room unused.
 // Once a peer's room has stayed unused for idleMost, the oldest tasks get it. Only the facts that patience
 // lists allow a longer wait. Declared limits and reservations are not its concern, since those offer no room.
 const (

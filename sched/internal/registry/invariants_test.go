@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seeds     = flag.Uint64("seeds", 4, "how many seeds TestLaws tries with each kind of fault")
+	seeds     = flag.Uint64("seeds", 4, "how many seeds TestInvariants tries with each kind of fault")
 	firstSeed = flag.Uint64("first", 0, "the first of them")
 )
 
@@ -122,17 +122,17 @@ var allFaults = []faults{
 	}},
 }
 
-// TestLaws holds the registry to these laws, while programs at all peers use it under faults:
+// TestInvariants holds the registry to these invariants, while programs at all peers use it under faults:
 //
 //  1. One registry is founded. Any later generation inherits from it.
 //  2. No two living actors have one name, unless the first one's peer was given up. Then the one with the
 //     earlier claim ends.
 //  3. The history of puts, gets and deletes is linearizable, unless most voters were lost for good.
 //  4. When the faults stop, every request is answered, the voters are as many as can be, and all comes to rest.
-func TestLaws(t *testing.T) {
+func TestInvariants(t *testing.T) {
 	for _, f := range allFaults {
 		for i := range *seeds {
-			t.Run(fmt.Sprint(f.name, "/", *firstSeed+i), func(t *testing.T) { tryLaws(t, *firstSeed+i, f) })
+			t.Run(fmt.Sprint(f.name, "/", *firstSeed+i), func(t *testing.T) { tryInvariants(t, *firstSeed+i, f) })
 		}
 	}
 }
@@ -140,18 +140,18 @@ func TestLaws(t *testing.T) {
 // In this run a former voter is cut off just before it asks whether its old copy is the newest.
 func TestAnOldCopyDoesNotGoOnWithoutAnswers(t *testing.T) {
 	killed := slices.IndexFunc(allFaults, func(f faults) bool { return f.name == "several are killed" })
-	tryLaws(t, 1799068527059, allFaults[killed])
+	tryInvariants(t, 1799068527059, allFaults[killed])
 }
 
 // In this run a new leader of two voters loses the other before it has committed its predecessor's change of members.
 func TestALeaderIsFoundAfterAnInterruptedChange(t *testing.T) {
 	killed := slices.IndexFunc(allFaults, func(f faults) bool { return f.name == "several are killed" })
-	tryLaws(t, 1799183249358, allFaults[killed])
+	tryInvariants(t, 1799183249358, allFaults[killed])
 }
 
 func TestASeedGivesTheSameRunTwice(t *testing.T) {
 	for _, f := range allFaults {
-		if a, b := tryLaws(t, 4, f), tryLaws(t, 4, f); a.rand.Uint64() != b.rand.Uint64() {
+		if a, b := tryInvariants(t, 4, f), tryInvariants(t, 4, f); a.rand.Uint64() != b.rand.Uint64() {
 			t.Errorf("two runs with %s differ", f.name)
 		}
 	}
@@ -168,7 +168,7 @@ type programs struct {
 
 var contested = []msg.Key{nameKey("a"), nameKey("b"), nameKey("c")}
 
-func tryLaws(t *testing.T, seed uint64, f faults) *world {
+func tryInvariants(t *testing.T, seed uint64, f faults) *world {
 	size, rests := 1+int(seed%6), seed/6%2 == 1
 	if rests {
 		size += 2

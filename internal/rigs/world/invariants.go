@@ -10,20 +10,20 @@ import (
 )
 
 const (
-	lawEvery = 250 * time.Millisecond // how often the time-based laws are checked
+	invariantEvery = 250 * time.Millisecond // how often the time-based invariants are checked
 
-	// goneAfter is how long an object or a job that nobody needs may stay at a peer (law 6).
+	// goneAfter is how long an object or a job that nobody needs may stay at a peer (invariant 6).
 	goneAfter = 5 * time.Second
 )
 
-// laws records what happens in a world and checks it against the laws of the design.
-type laws struct {
+// invariants records what happens in a world and checks it against the invariants of the design.
+type invariants struct {
 	w *World
 
-	// told has the latest outcome that any process was told of each object (law 1).
+	// told has the latest outcome that any process was told of each object (invariant 1).
 	told map[model.ObjectID]told
 
-	// final counts how often the owner has settled each task (law 2).
+	// final counts how often the owner has settled each task (invariant 2).
 	final map[model.TaskID]int
 
 	// begun counts the executions of each task that have begun, and running has those that are not
@@ -31,13 +31,13 @@ type laws struct {
 	begun   map[model.TaskID]int
 	running map[model.TaskID][]*run
 
-	// dead marks the tasks of which a cancel has said that they run nowhere (law 8).
+	// dead marks the tasks of which a cancel has said that they run nowhere (invariant 8).
 	dead map[model.TaskID]bool
 
 	// gifts marks the tasks that were assigned to a lying peer. It forges no messages about those.
 	gifts map[gift]bool
 
-	// fits and idle track how long each waiting class has had room at a peer (law 4).
+	// fits and idle track how long each waiting class has had room at a peer (invariant 4).
 	fits map[chance]*waiting
 	idle map[chance]idleness
 	// withheld is for how long watchIdleCPUs has seen a last attempt kept from an idle peer, and
@@ -93,8 +93,8 @@ type gift struct {
 	task model.TaskID
 }
 
-func (l *laws) init(w *World) {
-	*l = laws{
+func (l *invariants) init(w *World) {
+	*l = invariants{
 		w: w, told: map[model.ObjectID]told{}, final: map[model.TaskID]int{}, begun: map[model.TaskID]int{},
 		crashes: map[model.TaskID]int{},
 		running: map[model.TaskID][]*run{}, dead: map[model.TaskID]bool{}, gifts: map[gift]bool{},
@@ -103,11 +103,11 @@ func (l *laws) init(w *World) {
 	}
 }
 
-func (l *laws) given(p *Peer, t model.TaskID)         { l.gifts[gift{p, t}] = true }
-func (l *laws) wasGiven(p *Peer, t model.TaskID) bool { return l.gifts[gift{p, t}] }
+func (l *invariants) given(p *Peer, t model.TaskID)         { l.gifts[gift{p, t}] = true }
+func (l *invariants) wasGiven(p *Peer, t model.TaskID) bool { return l.gifts[gift{p, t}] }
 
-// see checks an effect against the laws.
-func (l *laws) see(p *Peer, e msg.Effect) {
+// see checks an effect against the invariants.
+func (l *invariants) see(p *Peer, e msg.Effect) {
 	switch e := e.(type) {
 	case *msg.Notify:
 		if !l.off {
@@ -118,24 +118,24 @@ func (l *laws) see(p *Peer, e msg.Effect) {
 	}
 }
 
-// ended checks one half of law 2: the owner accepts one completion of a task.
-func (l *laws) ended(p *Peer, e *msg.Ended) {
+// ended checks one half of invariant 2: the owner accepts one completion of a task.
+func (l *invariants) ended(p *Peer, e *msg.Ended) {
 	j := l.w.byJob[e.Job]
 	if !e.Final || j == nil || j.owner != p || l.off {
 		return
 	}
 	l.final[e.Task]++
 	if l.final[e.Task] > 1 && !l.remade(e.Task) {
-		l.w.Fail("law 2: task %s was settled %d times", show(e.Task), l.final[e.Task])
+		l.w.Fail("invariant 2: task %s was settled %d times", show(e.Task), l.final[e.Task])
 	}
 }
 
 // remade reports whether a task may have been run again after its end, because
 // bytes that it had made were lost.
-func (l *laws) remade(model.TaskID) bool { return l.w.faulty || l.w.hides }
+func (l *invariants) remade(model.TaskID) bool { return l.w.faulty || l.w.hides }
 
-// resolved checks law 1: every getter on every peer is told the same.
-func (l *laws) resolved(p *Peer, e *msg.Notify) {
+// resolved checks invariant 1: every getter on every peer is told the same.
+func (l *invariants) resolved(p *Peer, e *msg.Notify) {
 	v := &e.Value
 	if v.Kind == msg.Failed && v.Code == model.CodeObjectFreed {
 		return
@@ -156,12 +156,12 @@ func (l *laws) resolved(p *Peer, e *msg.Notify) {
 	l.told[e.Object] = now
 	lost := now.failed && (l.w.faulty || l.w.hides) // a value that was there, and nobody has it any more
 	if j := l.w.byJob[e.Object.Job()]; ok && old != now && !lost && (j == nil || !j.Void) {
-		l.w.Fail("law 1: %s tells of object %s %+v, it was %+v", p.Name, show(e.Object), now, old)
+		l.w.Fail("invariant 1: %s tells of object %s %+v, it was %+v", p.Name, show(e.Object), now, old)
 	}
 }
 
 // begins notes that a worker begins a task.
-func (l *laws) begins(r *run) {
+func (l *invariants) begins(r *run) {
 	delete(r.k.job.lastAttempts, r.i)
 	if l.waits != nil {
 		l.waits(r)
@@ -176,15 +176,15 @@ func (l *laws) begins(r *run) {
 	l.progress[r.k.p.Name]++
 	l.progress[r.k.job.function(r.task.Class)]++
 	if l.known[t] {
-		l.w.Fail("law 1: the result of task %s was known, and it begins on %s", show(t), r.k.p.Name)
+		l.w.Fail("invariant 1: the result of task %s was known, and it begins on %s", show(t), r.k.p.Name)
 	}
 	if l.dead[t] && l.counts(r) {
-		l.w.Fail("law 8: task %s was cancelled for certain and begins on %s", show(t), r.k.p.Name)
+		l.w.Fail("invariant 8: task %s was cancelled for certain and begins on %s", show(t), r.k.p.Name)
 	}
 }
 
 // ran notes that an execution is over.
-func (l *laws) ran(r *run) {
+func (l *invariants) ran(r *run) {
 	if l.off {
 		return
 	}
@@ -199,13 +199,13 @@ func (l *laws) ran(r *run) {
 
 // counts reports whether a run is within its owner's reach. A peer that is cut off stops its runs
 // only when it notices.
-func (l *laws) counts(r *run) bool {
+func (l *invariants) counts(r *run) bool {
 	p, owner := r.k.p, r.k.job.owner
 	return p.up && (p == owner || l.w.linked(p, owner) && !l.w.blocked(p.index, owner.index))
 }
 
-// cancelled checks law 8 when a cancel is answered.
-func (l *laws) cancelled(j *Job, i int, o model.CancelOutcome) {
+// cancelled checks invariant 8 when a cancel is answered.
+func (l *invariants) cancelled(j *Job, i int, o model.CancelOutcome) {
 	if o != model.CancelNeverStarted && o != model.CancelStopped || l.off {
 		return
 	}
@@ -213,13 +213,13 @@ func (l *laws) cancelled(j *Job, i int, o model.CancelOutcome) {
 	l.dead[t] = true
 	for _, r := range l.running[t] {
 		if l.counts(r) {
-			l.w.Fail("law 8: the cancel of %s came to %d and it runs on %s", show(t), o, r.k.p.Name)
+			l.w.Fail("invariant 8: the cancel of %s came to %d and it runs on %s", show(t), o, r.k.p.Name)
 		}
 	}
 }
 
-// notFound checks half of law 6: without faults, a needed object exists somewhere.
-func (l *laws) notFound(p *Peer, ids []model.ObjectID) {
+// notFound checks half of invariant 6: without faults, a needed object exists somewhere.
+func (l *invariants) notFound(p *Peer, ids []model.ObjectID) {
 	if l.off || l.w.faulty || l.w.hides {
 		return
 	}
@@ -230,13 +230,13 @@ func (l *laws) notFound(p *Peer, ids []model.ObjectID) {
 		}
 		if _, needed := j.owner.core.Object(id); needed &&
 			!slices.ContainsFunc(l.w.peers, func(q *Peer) bool { return q.Holds(id) }) {
-			l.w.Fail("law 6: %s does not find object %s, which is needed and nowhere", p.Name, show(id))
+			l.w.Fail("invariant 6: %s does not find object %s, which is needed and nowhere", p.Name, show(id))
 		}
 	}
 }
 
-// sweep checks the time-based laws and schedules itself again.
-func (l *laws) sweep() {
+// sweep checks the time-based invariants and schedules itself again.
+func (l *invariants) sweep() {
 	if l.off || l.unswept || l.w.err != nil {
 		return
 	}
@@ -247,11 +247,11 @@ func (l *laws) sweep() {
 	l.memos()
 	l.outlive()
 	l.w.service.checkGroups()
-	l.w.after(lawEvery, l.sweep)
+	l.w.after(invariantEvery, l.sweep)
 }
 
-// leftovers checks the other half of law 6: unneeded objects leave every store.
-func (l *laws) leftovers() {
+// leftovers checks the other half of invariant 6: unneeded objects leave every store.
+func (l *invariants) leftovers() {
 	for _, p := range l.w.peers {
 		if !p.up {
 			continue
@@ -266,7 +266,7 @@ func (l *laws) leftovers() {
 				o.idle = l.w.now
 			}
 			if l.w.now-o.idle > goneAfter {
-				l.w.Fail("law 6: %s still has object %s, needed by nobody for %s", p.Name, show(id), l.w.now-o.idle)
+				l.w.Fail("invariant 6: %s still has object %s, needed by nobody for %s", p.Name, show(id), l.w.now-o.idle)
 				return
 			}
 		}
@@ -274,7 +274,7 @@ func (l *laws) leftovers() {
 }
 
 // unneeded reports whether nobody needs an object and the peer could have been told so.
-func (l *laws) unneeded(p *Peer, j *Job, id model.ObjectID) bool {
+func (l *invariants) unneeded(p *Peer, j *Job, id model.ObjectID) bool {
 	if !p.answers() || l.w.now-l.w.lastFault < 2*l.w.cfg.Detect {
 		return false
 	}

@@ -10,24 +10,24 @@ import (
 	raygo "github.com/raygo/raygo/sdk"
 )
 
-// The laws, as failures name them.
+// The invariants, as failures name them.
 const (
-	lawSilence = "a short silence changes no result"
-	lawLoss    = "a job survives the loss of a peer"
-	lawLaptop  = "a laptop owns nothing"
-	lawScript  = "a script runs in the cluster, one copy at a time"
-	lawNames   = "a name has one actor"
-	lawKeys    = "the directory takes no answer back"
-	lawKept    = "a job with a log takes no value back"
-	lawDisk    = "a peer catches up when its disk has room"
-	lawIdle    = "what a program has held is free after its end"
+	invariantSilence = "a short silence changes no result"
+	invariantLoss    = "a job survives the loss of a peer"
+	invariantLaptop  = "a laptop owns nothing"
+	invariantScript  = "a script runs in the cluster, one copy at a time"
+	invariantNames   = "a name has one actor"
+	invariantKeys    = "the directory takes no answer back"
+	invariantKept    = "a job with a log takes no value back"
+	invariantDisk    = "a peer catches up when its disk has room"
+	invariantIdle    = "what a program has held is free after its end"
 )
 
-func (r *run) law() string {
+func (r *run) invariant() string {
 	if len(r.losses()) == 0 {
-		return lawSilence
+		return invariantSilence
 	}
-	return lawLoss
+	return invariantLoss
 }
 
 // checkProgress waits for the program's end, and brings the victims back.
@@ -45,7 +45,7 @@ func (r *run) checkProgress() {
 	if !r.awaitEnd() {
 		row, err := r.jobRow()
 		r.t.Errorf("%s: the program does not end; it waits for %s; its job is %s (%s, %v)",
-			r.law(), r.unanswered(), row.State, row.Reason, err)
+			r.invariant(), r.unanswered(), row.State, row.Reason, err)
 	}
 	r.restart()
 }
@@ -64,7 +64,7 @@ func (r *run) checkWithoutDriver() {
 		return err == nil && row.State != ipc.JobUnknown && row.Finished+row.Failed >= row.Tasks
 	})
 	if !isSettled {
-		r.t.Errorf("%s: without its driver, the job stays at %+v, %v", lawLoss, row, err)
+		r.t.Errorf("%s: without its driver, the job stays at %+v, %v", invariantLoss, row, err)
 	}
 	for _, at := range r.servers {
 		there := square.Options(raygo.Strategy(raygo.NodeAffinity(r.ID(at), false)))
@@ -108,13 +108,13 @@ func (r *run) checkScript() {
 		at := r.nameOf(n.Peer)
 		switch {
 		case seen[n.Copy]:
-			r.t.Errorf("%s: at %s the copy at %s still runs, after another has begun", lawScript, r.clock(n.Time), at)
+			r.t.Errorf("%s: at %s the copy at %s still runs, after another has begun", invariantScript, r.clock(n.Time), at)
 			return
 		case r.kinds[at] != Server && !r.excused(excuseScriptOnLaptop, r.lostAll()):
-			r.t.Errorf("%s: it runs on the laptop", lawScript)
+			r.t.Errorf("%s: it runs on the laptop", invariantScript)
 		case i == 0 || r.excused(excuseScriptRestarts, r.lost(r.programAt)):
 		case !r.excused(excuseScriptLosesQuorum, r.lostQuorumOfScript()):
-			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.law(), r.clock(n.Time))
+			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.invariant(), r.clock(n.Time))
 		}
 		seen[n.Copy] = true
 	}
@@ -129,7 +129,7 @@ func (r *run) checkScript() {
 	})
 	isForgotten := err != nil && len(r.struck(stops)) > 0 // A simulated peer keeps no history on disk.
 	if !finished && !isForgotten {
-		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)", r.law(), row.State, row.Reason, err)
+		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)", r.invariant(), row.State, row.Reason, err)
 	}
 }
 
@@ -180,19 +180,19 @@ func (r *run) checkNames() {
 	r.rivals.Wait()
 	for _, l := range r.lookups {
 		if l.err != nil && !r.excused(excuseRegistryUndecided, l.at == newcomer) && !r.mayFailToAsk(l.at) {
-			r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", r.law(), l.at, l.name, l.err)
+			r.t.Errorf("%s: another program, at %s, asks for the name %q: %v", r.invariant(), l.at, l.name, l.err)
 		}
 	}
 	for name, ids := range r.named() {
 		if len(ids) > 1 {
-			r.t.Errorf("%s: programs got the actors %v for %q", lawNames, ids, name)
+			r.t.Errorf("%s: programs got the actors %v for %q", invariantNames, ids, name)
 			continue
 		}
 		r.Meet()
 		for _, at := range r.servers {
 			err := r.visit(r.Address(at), func(ctx context.Context) error { return r.callByName(ctx, name, ids[0]) })
 			if err != nil {
-				r.t.Errorf("%s: after the fault, %q at %s: %v", lawNames, name, at, err)
+				r.t.Errorf("%s: after the fault, %q at %s: %v", invariantNames, name, at, err)
 				break
 			}
 		}
@@ -232,7 +232,7 @@ func (r *run) checkIdle() {
 	})
 	if !idle {
 		row, _ := r.jobRow()
-		r.t.Errorf("%s: a peer has %v free, and the job is %s", lawIdle, busy[0].Free, row.State)
+		r.t.Errorf("%s: a peer has %v free, and the job is %s", invariantIdle, busy[0].Free, row.State)
 	}
 }
 
@@ -247,6 +247,6 @@ func (r *run) checkDisks() {
 		})
 	})
 	if !caughtUp {
-		r.t.Errorf("%s: %v", lawDisk, status.Warnings)
+		r.t.Errorf("%s: %v", invariantDisk, status.Warnings)
 	}
 }
