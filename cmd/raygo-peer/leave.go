@@ -37,8 +37,8 @@ type leaving struct {
 	// keptBy is the ID of a peer, the host:port of a mesh.Seat, or keptByInput. This peer stays while it has a link to
 	// that one, or while stdin is open.
 	keptBy string
-	// scaledBy is the ID of the peer of the scaler that started this one. While there is no link to it, this peer stays
-	// as long as any peer has work.
+	// scaledBy is the ID of the peer of the autoscaler that started this one. While there is no link to it, this peer
+	// stays as long as any peer has work.
 	scaledBy string
 }
 
@@ -118,7 +118,7 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 }
 
 // hasWriter reports whether in is a pipe that some process has open for writing. That can be true after the end of
-// input, because a new scaler opens the stdin of its peer again.
+// input, because a new autoscaler opens the stdin of its peer again.
 func hasWriter(in io.Reader) bool {
 	f, ok := in.(*os.File)
 	if !ok {

@@ -11,15 +11,15 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
-// A peer that leaves while its scaler is out of reach, on a closed laptop for example, is not replaced when
+// A peer that leaves while its autoscaler is out of reach, on a closed laptop for example, is not replaced when
 // a job needs it again. So it stays for as long as the cluster works.
 
 // looksPerTimeout is how often such a peer asks the others within one idle timeout.
 const looksPerTimeout = 3
 
 // unattended returns a function that reports whether an idle peer should stay for that reason: it has no link to its
-// scaler's peer, and some peer may have work. Between two queries of the cluster the function returns false, which is
-// safe because one true restarts the whole idle timeout.
+// autoscaler's peer, and some peer may have work. Between two queries of the cluster the function returns false, which
+// is safe because one true restarts the whole idle timeout.
 func (l *leaving) unattended(ctx context.Context, n *node.Node) func() bool {
 	var looked time.Time
 	return func() bool {

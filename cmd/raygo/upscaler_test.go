@@ -17,7 +17,7 @@ import (
 )
 
 // The machines of this test are processes on loopback. A file stands for the bill of each.
-func TestMachinesAreRemovedAfterTheScalerHasDied(t *testing.T) {
+func TestMachinesAreRemovedAfterTheAutoscalerHasDied(t *testing.T) {
 	dir := home(t)
 	t.Setenv("PATH", filepath.Dir(peertest.Command(t))+":"+os.Getenv("PATH"))
 	start := []string{
@@ -45,7 +45,7 @@ func TestMachinesAreRemovedAfterTheScalerHasDied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	killScaler := func() *up.State {
+	killAutoscaler := func() *up.State {
 		t.Helper()
 		s, err := folder.Load()
 		if err != nil || syscall.Kill(s.PID, syscall.SIGKILL) != nil {
@@ -63,14 +63,14 @@ func TestMachinesAreRemovedAfterTheScalerHasDied(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		return len(links.Rows) == 2 && len(links.Rows[0].Links) == 2 && len(links.Rows[1].Links) == 2
 	})
-	killScaler()
+	killAutoscaler()
 	if out, err := raygo("up", "--slurm"); err == nil || !strings.Contains(out, "--idle-timeout=3s") {
 		t.Errorf("another cluster was not refused with the command for this one: %v: %s", err, out)
 	}
 	peertest.Eventually(t, "the idle machine is removed", func() bool { return bills() == 0 })
 
 	must(start...)
-	if again := killScaler(); bills() != 1 || !strings.HasSuffix(again.Machines[0].Name, "-2") {
+	if again := killAutoscaler(); bills() != 1 || !strings.HasSuffix(again.Machines[0].Name, "-2") {
 		t.Errorf("the new scaler has %d bills for %+v", bills(), again.Machines)
 	}
 	must("down")

@@ -284,7 +284,7 @@ type ClusterStatus struct {
 	WaitingJobs int `cbor:"70,keyasint,omitempty" json:"waiting_jobs,omitempty"`
 	// Warnings are about membership and links: what ends soon, who is refused, who does not see whom.
 	Warnings []Warning `cbor:"10,keyasint,omitempty" json:"warnings,omitempty"`
-	// Requested is the size that programs have asked the scaler for, if any: the sum of Requests.
+	// Requested is the size that programs have asked the autoscaler for, if any: the sum of Requests.
 	Requested *Capacity `cbor:"30,keyasint,omitempty" json:"requested,omitempty"`
 	// Requests are those that count. The peer that gathers needs them, since one job may have asked at two peers.
 	Requests []Capacity `cbor:"31,keyasint,omitempty" json:"-"`

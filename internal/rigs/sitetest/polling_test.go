@@ -57,7 +57,7 @@ func TestPollingTheJobsWakesNoLink(t *testing.T) {
 	})
 }
 
-// The scaler lists the jobs so that its peer keeps their ends when the other machines have gone.
+// The autoscaler lists the jobs so that its peer keeps their ends when the other machines have gone.
 func TestABriefListRecordsTheEndOfAJob(t *testing.T) {
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("b", "c", "home")

@@ -24,7 +24,7 @@ func (s *site) holds(at, about, presence, proof string) {
 	}
 }
 
-// provide says at a peer, as the scaler does, that machines have ended.
+// provide says at a peer, as the autoscaler does, that machines have ended.
 func (s *site) provide(at string, ended ...string) error {
 	q := ipc.Query{Op: ipc.QueryRecover, ID: ipc.RecoverEnded}
 	for _, name := range ended {

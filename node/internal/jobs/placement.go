@@ -19,7 +19,7 @@ func (j *Job) Belongs() *msg.JobBelongs {
 }
 
 // PlaceScript gives the class of a script the resources and the peers that it was submitted for. Both are
-// ordinary options, so any later owner and the scaler obey them. The loop is held.
+// ordinary options, so any later owner and the autoscaler obey them. The loop is held.
 func (t *Table) PlaceScript(s *ipc.Script, o *model.Options) {
 	o.CPU, o.GPU, o.Memory, o.Custom = max(o.CPU, s.CPU), max(o.GPU, s.GPU), max(o.Memory, s.Memory), s.Custom
 	if o.Strategy.Kind == model.StrategyDefault {

@@ -80,7 +80,7 @@ func growAndShrink(t *testing.T, w *world) {
 	if voters := laptop.d.View().Voters; slices.Contains(voters, laptop.id) {
 		t.Fatalf("the voters are %v", voters)
 	}
-	// A scaler takes all idle machines away at once.
+	// An autoscaler takes all idle machines away at once.
 	for _, m := range w.machines[1:] {
 		m.do(&msg.Drain{})
 		for _, o := range w.machines {

@@ -84,7 +84,7 @@ func drain(ctx context.Context, c *ask.Client, name string, r *ipc.DrainRequest,
 		return ipc.NodeRow{}, err
 	}
 	if host != nil {
-		if err := tellScaler(host, r.Undo, notes); err != nil {
+		if err := tellAutoscaler(host, r.Undo, notes); err != nil {
 			return ipc.NodeRow{}, err
 		}
 	}
@@ -100,7 +100,7 @@ func drain(ctx context.Context, c *ask.Client, name string, r *ipc.DrainRequest,
 	return row, nil
 }
 
-func tellScaler(host *up.Host, undo bool, notes io.Writer) error {
+func tellAutoscaler(host *up.Host, undo bool, notes io.Writer) error {
 	if err := host.SetDrained(!undo); err != nil {
 		return fmt.Errorf("tell the autoscaler about %s: %w", host.Name, err)
 	}

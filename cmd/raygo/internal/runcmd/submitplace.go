@@ -16,7 +16,7 @@ import (
 )
 
 // canGrow reports whether the peer with that ID belongs to a cluster of raygo up on this machine,
-// whose scaler runs and can add machines.
+// whose autoscaler runs and can add machines.
 func canGrow(peer string) bool {
 	dir, err := up.Here()
 	if err != nil {

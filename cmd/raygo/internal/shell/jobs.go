@@ -82,7 +82,7 @@ func (o *Options) plan(total float64) (window int, each float64) {
 	wanted := o.Jobs.count(cpus)
 	window, each = min(wanted, maxWindow), o.CPUs
 	switch {
-	case total == 0: // a scaler adds machines for what the commands reserve
+	case total == 0: // an autoscaler adds machines for what the commands reserve
 	case o.ShareCPUs:
 		// A whole number of commands for each CPU leaves no peer a useless rest. Resources are
 		// counted in ten-thousandths.

@@ -11,14 +11,14 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/internal/platform"
 	"github.com/raygo/raygo/node"
 )
 
 // A Slurm job or an SSH session ends with its peer, but a rented machine costs until somebody runs the
-// command of --remove. So with that provider a second process, the cleaner, waits beside the scaler. When the
-// scaler dies, it removes each machine whose peer has left, and adds none.
+// command of --remove. So with that provider a second process, the cleaner, waits beside the autoscaler. When the
+// autoscaler dies, it removes each machine whose peer has left, and adds none.
 
 // CleanerFlag is the hidden flag that makes raygo up run as the cleaner. Its value is the cluster's
 // Dir.
@@ -57,8 +57,8 @@ func (l *loop) keepCleaner() error {
 // stopCleaner ends the cleaner if it runs.
 func (s *State) stopCleaner(d Dir) error { return stopProcess(s.CleanerPID, d.cleanerArg()) }
 
-// Clean runs this process as the cleaner of d. It waits for the scaler's lock, which becomes free
-// when the scaler ends, and then removes machines as their peers leave. It returns when no machine
+// Clean runs this process as the cleaner of d. It waits for the autoscaler's lock, which becomes free
+// when the autoscaler ends, and then removes machines as their peers leave. It returns when no machine
 // is left, or ctx ends.
 func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 	s, err := d.Load()
@@ -94,13 +94,13 @@ func Clean(ctx context.Context, d Dir, notes io.Writer) (err error) {
 	return errors.Join(l.run(ctx), d.save(s))
 }
 
-// carryOn restarts the removals that the previous scaler or cleaner had begun, and each machine's time to join.
+// carryOn restarts the removals that the previous autoscaler or cleaner had begun, and each machine's time to join.
 func (l *loop) carryOn(ctx context.Context) {
 	for _, m := range l.Machines {
 		// One that was being added may be there or not. If it does not join in time, it is removed.
 		m.Adding, m.Seen = false, time.Now()
 		if m.Removing {
-			l.remove(ctx, scaler.Removal{Machine: m})
+			l.remove(ctx, autoscaler.Removal{Machine: m})
 		}
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/internal/ipc"
 )
 
-// Down ends the scaler, the peer of this machine and all machines. The error is fs.ErrNotExist if no
+// Down ends the autoscaler, the peer of this machine and all machines. The error is fs.ErrNotExist if no
 // cluster is up. Machines that cannot be removed stay in the state, unless forget is set.
 func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	s, err := d.Load()
@@ -39,7 +39,7 @@ func Down(ctx context.Context, d Dir, forget bool, notes io.Writer) error {
 	defer lock.Close()
 	s, err = d.Load()
 	switch {
-	case errors.Is(err, fs.ErrNotExist): // a scaler in the foreground has done it all
+	case errors.Is(err, fs.ErrNotExist): // an autoscaler in the foreground has done it all
 		return nil
 	case err != nil:
 		return err
@@ -87,7 +87,7 @@ func (s *State) end(ctx context.Context, d Dir, notes io.Writer) error {
 		})
 	}
 	removing.Wait()
-	var left []*scaler.Machine
+	var left []*autoscaler.Machine
 	for i, m := range s.Machines {
 		switch {
 		case errs[i] == nil:

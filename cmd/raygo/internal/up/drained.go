@@ -12,7 +12,7 @@ import (
 )
 
 // drainedDir has an empty file for each SSH host that raygo drain has taken out, named by the index of its pool.
-// Commands write these files and the scaler reads them, since only the scaler may write the state file.
+// Commands write these files and the autoscaler reads them, since only the autoscaler may write the state file.
 const drainedDir = "drained"
 
 // Host is an SSH host of the cluster.
@@ -52,7 +52,7 @@ func Hosts(localPeer string) (hosts []Host) {
 	return hosts
 }
 
-// SetDrained says whether the scaler must leave the host without a peer.
+// SetDrained says whether the autoscaler must leave the host without a peer.
 func (h Host) SetDrained(drained bool) error {
 	if !drained {
 		return os.RemoveAll(h.mark)

@@ -77,7 +77,7 @@ func (p *localPeer) unsavedOf(ctx context.Context, peer string) (texts []string)
 	}
 	c, err := p.dial(ctx)
 	if err != nil {
-		return nil // the scaler reports that when it next looks at the cluster
+		return nil // the autoscaler reports that when it next looks at the cluster
 	}
 	defer c.Close()
 	kept, _ := results.Find(ctx, c, "") // likewise

@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/internal/ipc"
 )
 
-// Repeating raygo up with other SSH hosts replaces the scaler by one that has the new list. A host keeps its pool until
-// the cluster ends, since machines and the marks of raygo drain name pools by their index.
+// Repeating raygo up with other SSH hosts replaces the autoscaler by one that has the new list. A host keeps its pool
+// until the cluster ends, since machines and the marks of raygo drain name pools by their index.
 
-// BackgroundFlag is the hidden flag that makes raygo up run as the scaler in the background.
+// BackgroundFlag is the hidden flag that makes raygo up run as the autoscaler in the background.
 const BackgroundFlag = "background"
 
 const backgroundArg = "--" + BackgroundFlag
@@ -22,8 +22,8 @@ const backgroundArg = "--" + BackgroundFlag
 func (s *State) takeHosts(d Dir, c *Config) error {
 	s.Min, s.Max = c.Min, c.Max
 	for _, host := range c.Hosts {
-		if !slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Host == host }) {
-			s.Pools = append(s.Pools, scaler.Pool{Host: host, Size: 1})
+		if !slices.ContainsFunc(s.Pools, func(p autoscaler.Pool) bool { return p.Host == host }) {
+			s.Pools = append(s.Pools, autoscaler.Pool{Host: host, Size: 1})
 		}
 	}
 	for i, p := range s.Pools {
@@ -31,7 +31,7 @@ func (s *State) takeHosts(d Dir, c *Config) error {
 			s.Pools[i].Dropped = false
 			continue
 		}
-		s.Pools[i] = scaler.Pool{Host: p.Host, Size: 1, Dropped: true}
+		s.Pools[i] = autoscaler.Pool{Host: p.Host, Size: 1, Dropped: true}
 		if err := os.RemoveAll(d.drainMark(i)); err != nil { // the host gets a peer if it is listed again
 			return err
 		}

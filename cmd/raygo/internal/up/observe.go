@@ -8,8 +8,8 @@ import (
 
 	"github.com/raygo/raygo/cmd/internal/show"
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/msg"
 )
@@ -33,7 +33,7 @@ const (
 )
 
 // observe queries the peer of this machine, and updates the machines and the demands that the
-// scaler decides on.
+// autoscaler decides on.
 func (l *loop) observe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -60,10 +60,10 @@ func (l *loop) observe(ctx context.Context) error {
 	l.askOfUnlisted(ctx, c, status.Nodes.Rows)
 	l.discountOwnOutage(now)
 	l.drainDropped(ctx, c)
-	l.Demands = scaler.Shortfall(status.Requested, status.Nodes.Rows)
+	l.Demands = autoscaler.Shortfall(status.Requested, status.Nodes.Rows)
 	for _, d := range status.Demands {
 		if d.Waits == "" {
-			l.Demands = append(l.Demands, scaler.Demand{
+			l.Demands = append(l.Demands, autoscaler.Demand{
 				Shape: d.Shape, Selector: d.Selector, Count: d.Count, Refused: d.Infeasible != "", Apart: d.Apart,
 			})
 		}
@@ -98,7 +98,7 @@ func recordJobEnds(ctx context.Context, c *ask.Client) {
 }
 
 // update sets what is known of a machine from its peer's row among rows. The first such row marks it as joined.
-func (l *loop) update(now time.Time, m *scaler.Machine, rows []ipc.NodeRow) {
+func (l *loop) update(now time.Time, m *autoscaler.Machine, rows []ipc.NodeRow) {
 	m.Present, m.Awaited, m.Free = false, false, nil
 	i := slices.IndexFunc(rows, func(r ipc.NodeRow) bool {
 		return r.PeerID == m.Peer || m.Peer == "" && r.Alive && r.Labels[machineLabel] == m.Name
@@ -193,7 +193,7 @@ func (l *loop) pollProvider(ctx context.Context) {
 
 // noteEnded adds a machine's peer to State.Ended, since the peer's identity was deleted with the machine. A peer that
 // the user has given a --data-dir may come back, and is left out.
-func (l *loop) noteEnded(m *scaler.Machine) {
+func (l *loop) noteEnded(m *autoscaler.Machine) {
 	if m.Peer == "" || l.Config.hasPeerFlag("--data-dir") || slices.Contains(l.Ended, m.Peer) {
 		return
 	}
@@ -236,6 +236,6 @@ func (l *loop) discountOwnOutage(now time.Time) {
 	}
 }
 
-// CutOffNote says what the scaler does while most machines are silent.
+// CutOffNote says what the autoscaler does while most machines are silent.
 const CutOffNote = "most machines are unreachable, so this machine may be cut off: no machine is removed unless its " +
 	"provider or 'raygo recover peers' declares it lost"

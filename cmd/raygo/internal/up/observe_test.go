@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/ipc"
 )
 
@@ -27,7 +27,7 @@ func (q *longQueue) Look(_ context.Context, machines []provider.Machine) (map[st
 func TestSlurmIsAskedRarelyAboutAJobThatStaysQueued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, queue := &State{Config: Config{Slurm: true}}, new(longQueue)
-		s.Machines = []*scaler.Machine{{Machine: provider.Machine{Name: "m"}}}
+		s.Machines = []*autoscaler.Machine{{Machine: provider.Machine{Name: "m"}}}
 		l := newLoop(Dir(t.TempDir()), s, io.Discard)
 		l.from = queue
 		for range time.Hour / time.Second {

@@ -90,7 +90,7 @@ func (c *Config) hasPeerFlag(name string) bool {
 	return slices.ContainsFunc(c.PeerFlags, func(f string) bool { return strings.HasPrefix(f, name) })
 }
 
-// localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the scaler.
+// localPeer is the peer on this machine. It is a process of its own, so that jobs outlive the autoscaler.
 type localPeer struct {
 	// Ready is the peer's ID, socket and addresses, as it printed them at its start.
 	node.Ready
@@ -172,7 +172,7 @@ func (s *State) localPeer() *localPeer {
 	return &localPeer{Ready: node.Ready{ID: s.Peer, Socket: s.PeerSocket, Addrs: s.PeerAddrs}, pid: s.PeerPID}
 }
 
-// adoptLocalPeer takes over the peer of an earlier scaler. It returns nil if that has ended.
+// adoptLocalPeer takes over the peer of an earlier autoscaler. It returns nil if that has ended.
 func adoptLocalPeer(ctx context.Context, d Dir, s *State) *localPeer {
 	if !runs(s.PeerPID, d.path(peerDir)) {
 		return nil

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/network/member"
 )
 
@@ -28,7 +28,7 @@ const (
 	tokenTTL = 30 * 24 * time.Hour
 )
 
-// loop carries out the scaler's decisions. Only the goroutine of run touches the state: calls of the
+// loop carries out the autoscaler's decisions. Only the goroutine of run touches the state: calls of the
 // provider hand their results back as functions.
 type loop struct {
 	*State
@@ -126,7 +126,7 @@ func (l *loop) step(ctx context.Context) error {
 	}
 	l.pollProvider(ctx)
 	l.dir.ReadDrained(l.State)
-	plan := scaler.Decide(time.Now(), &l.Cluster)
+	plan := autoscaler.Decide(time.Now(), &l.Cluster)
 	for _, r := range plan.Remove {
 		l.remove(ctx, r)
 	}
@@ -141,7 +141,7 @@ func (l *loop) step(ctx context.Context) error {
 	for _, a := range plan.Add {
 		l.Named++
 		name := fmt.Sprintf("raygo-%.8s-%d", l.key.ClusterID(), l.Named)
-		l.Machines = append(l.Machines, &scaler.Machine{
+		l.Machines = append(l.Machines, &autoscaler.Machine{
 			Machine: provider.Machine{Name: name, Host: l.Pools[a.Pool].Host}, Pool: a.Pool, Kept: a.Kept, Adding: true,
 			Retry: l.Pools[a.Pool].Failures > 0,
 		})
@@ -157,7 +157,7 @@ func (l *loop) step(ctx context.Context) error {
 }
 
 // add has the provider start a machine that is in the saved state already. If that fails, it is removed again.
-func (l *loop) add(ctx context.Context, m *scaler.Machine) {
+func (l *loop) add(ctx context.Context, m *autoscaler.Machine) {
 	l.note("adding %s", m.Machine)
 	token, err := l.key.NewToken(member.ClusterUser, member.RolePeer, tokenTTL, time.Now(), l.joinAddrs)
 	script := l.script(m.Name, m.Kept, token.String())
@@ -170,14 +170,14 @@ func (l *loop) add(ctx context.Context, m *scaler.Machine) {
 			if err != nil { // it may be half there
 				m.Unstarted = true
 				l.failed(m, "could not be added: "+err.Error())
-				l.remove(ctx, scaler.Removal{Machine: m})
+				l.remove(ctx, autoscaler.Removal{Machine: m})
 			}
 		}
 	})
 }
 
 // failed records in its pool that a machine did not start, and tells the user when the next try is.
-func (l *loop) failed(m *scaler.Machine, why string) {
+func (l *loop) failed(m *autoscaler.Machine, why string) {
 	pool := &l.Pools[m.Pool]
 	pool.Failed(time.Now(), m.String()+" "+why)
 	l.note("%s; failure %d in a row, the next try is in %s at the earliest",
@@ -186,7 +186,7 @@ func (l *loop) failed(m *scaler.Machine, why string) {
 
 // remove has the provider remove a machine, and tries again after a failure, unless the machine
 // never started. The machine counts towards the maximum until then.
-func (l *loop) remove(ctx context.Context, r scaler.Removal) {
+func (l *loop) remove(ctx context.Context, r autoscaler.Removal) {
 	m := r.Machine
 	m.Removing = true
 	local, peer := l.local, m.Peer
@@ -207,14 +207,14 @@ func (l *loop) remove(ctx context.Context, r scaler.Removal) {
 			}
 			if err != nil && !m.Unstarted {
 				l.note("remove %s: %s; trying again in %s", m.Machine, err, removePause)
-				l.later(ctx, removePause, func() { l.remove(ctx, scaler.Removal{Machine: m}) })
+				l.later(ctx, removePause, func() { l.remove(ctx, autoscaler.Removal{Machine: m}) })
 				return
 			}
 			if err != nil && m.Host == "" {
 				l.note("%s has not started, and could not be removed: %s", m.Machine, err)
 			}
 			l.noteEnded(m)
-			l.Machines = slices.DeleteFunc(l.Machines, func(other *scaler.Machine) bool { return other == m })
+			l.Machines = slices.DeleteFunc(l.Machines, func(other *autoscaler.Machine) bool { return other == m })
 		}
 	})
 }
@@ -249,7 +249,7 @@ func (l *loop) post(ctx context.Context, apply func()) {
 }
 
 // reportUnfit replaces State.Unfit, and tells the user of the demands that are new in it.
-func (l *loop) reportUnfit(demands []scaler.Demand) {
+func (l *loop) reportUnfit(demands []autoscaler.Demand) {
 	reported := l.Unfit
 	l.Unfit = nil
 	for _, d := range demands {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/cmd/raygo/internal/ask"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/network/member"
 )
 
@@ -62,8 +62,8 @@ func Run(ctx context.Context, d Dir, c *Config, notes io.Writer) error {
 	return errors.Join(err, l.end(context.WithoutCancel(ctx), d, notes))
 }
 
-// Resumable returns the cluster that c asks for if that is up without a scaler, or has SSH hosts and a scaler in the
-// background. It returns nil if no cluster is up. Any other cluster is an error.
+// Resumable returns the cluster that c asks for if that is up without an autoscaler, or has SSH hosts and an autoscaler
+// in the background. It returns nil if no cluster is up. Any other cluster is an error.
 func (d Dir) Resumable(c *Config) (*State, error) {
 	s, err := d.Load()
 	switch {
@@ -104,7 +104,7 @@ func (s *State) askedFor(c *Config) error {
 func begin(ctx context.Context, d Dir, c *Config, notes io.Writer) (_ *loop, err error) {
 	l := newLoop(d, &State{
 		Version: stateVersion, Config: *c,
-		Cluster: scaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Grace: c.Grace, Pools: c.pools()},
+		Cluster: autoscaler.Cluster{Min: c.Min, Max: c.Max, Idle: c.Idle, Grace: c.Grace, Pools: c.pools()},
 	}, notes)
 	if err := socketIsFree(ctx); err != nil {
 		return nil, err

@@ -1,9 +1,9 @@
 // Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the machines that
-// package scaler asks for. What it starts is first written down in a folder, so Down can end it all whatever has
-// happened to the scaler.
+// package autoscaler asks for. What it starts is first written down in a folder, so Down can end it all whatever has
+// happened to the autoscaler.
 //
-// The scaler is the process that adds and removes machines (run.go). The cleaner is a second process that removes
-// rented machines if the scaler dies (cleaner.go). Apart from these, a [Step] makes a cluster of the nodes that one
+// The autoscaler is the process that adds and removes machines (run.go). The cleaner is a second process that removes
+// rented machines if the autoscaler dies (cleaner.go). Apart from these, a [Step] makes a cluster of the nodes that one
 // srun has started.
 package up
 
@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/internal/atomicfile"
 	"github.com/raygo/raygo/internal/beat"
 )
@@ -52,7 +52,7 @@ type Config struct {
 	Listen    string  `json:"listen"`
 	LocalCPUs float64 `json:"local_cpus"`
 
-	// Min and Max bound the number of machines. State saves them, and the next two, in scaler.Cluster.
+	// Min and Max bound the number of machines. State saves them, and the next two, in autoscaler.Cluster.
 	Min int `json:"-"`
 	Max int `json:"-"`
 	// Idle is how long a peer is idle before it leaves. With 0, peers stay until Down.
@@ -60,7 +60,7 @@ type Config struct {
 	// Grace is the cluster's grace period for silent peers. 0 means the default.
 	Grace time.Duration `json:"-"`
 
-	// Background leaves the cluster up when the scaler is stopped, as it is when its machine shuts down.
+	// Background leaves the cluster up when the autoscaler is stopped, as it is when its machine shuts down.
 	Background bool `json:"-"`
 }
 
@@ -75,13 +75,13 @@ const (
 const stateVersion = 1
 
 // State is what is known of the cluster. It is saved as state.json, from which other commands and a
-// later scaler read it.
+// later autoscaler read it.
 type State struct {
 	Version int    `json:"version"`
 	Config  Config `json:"config"`
-	// PID is the process ID of the latest scaler. Dir.Scaling says whether that still runs.
+	// PID is the process ID of the latest autoscaler. Dir.Scaling says whether that still runs.
 	PID int `json:"scaler_pid"`
-	// CleanerPID is that of the process that removes machines after the scaler's death, if there is one.
+	// CleanerPID is that of the process that removes machines after the autoscaler's death, if there is one.
 	CleanerPID int `json:"cleaner_pid,omitempty"`
 	// These are the ID, the process ID, the socket and the addresses of the peer on this machine.
 	Peer       string   `json:"peer_id"`
@@ -94,7 +94,7 @@ type State struct {
 	Unfit []string `json:"unfit,omitempty"`
 	// Ended are the peers of removed machines, until the cluster has been told that they are gone for good.
 	Ended []string `json:"ended_peers,omitempty"`
-	scaler.Cluster
+	autoscaler.Cluster
 
 	// saved is what this process last wrote to the state file. An equal state is not written again.
 	saved []byte
@@ -128,7 +128,7 @@ func (d Dir) path(name string) string { return filepath.Join(string(d), name) }
 // Logs is the folder of all logs. It stays until the next cluster starts.
 func (d Dir) Logs() string { return d.path("logs") }
 
-// Log is the file of the scaler's messages, if it runs in the background.
+// Log is the file of the autoscaler's messages, if it runs in the background.
 func (d Dir) Log() string { return filepath.Join(d.Logs(), "scaler.log") }
 
 // Others returns the names of other machines that share this home directory and have a cluster up.
@@ -174,7 +174,7 @@ func (d Dir) save(s *State) error {
 	return nil
 }
 
-// errLocked says that a scaler runs, or another Down.
+// errLocked says that an autoscaler runs, or another Down.
 var errLocked = errors.New("another raygo up or raygo down runs on this machine")
 
 // lock makes the caller the only one that changes the folder, until it closes the file.
@@ -211,7 +211,7 @@ func (d Dir) awaitLock(ctx context.Context, pause time.Duration, between func())
 	return lock, err
 }
 
-// Scaling reports whether the scaler of s runs. The scaler itself must not call it, because closing
+// Scaling reports whether the autoscaler of s runs. The autoscaler itself must not call it, because closing
 // any descriptor of the lock file releases the process's lock.
 func (d Dir) Scaling(s *State) bool {
 	f, err := os.Open(d.path("lock"))
@@ -238,12 +238,12 @@ func (c *Config) provider(d Dir) provider.Provider {
 }
 
 // pools returns a pool of one machine for each SSH host, or else a single pool of Max machines.
-func (c *Config) pools() (pools []scaler.Pool) {
+func (c *Config) pools() (pools []autoscaler.Pool) {
 	for _, host := range c.Hosts {
-		pools = append(pools, scaler.Pool{Host: host, Size: 1})
+		pools = append(pools, autoscaler.Pool{Host: host, Size: 1})
 	}
 	if pools == nil {
-		return []scaler.Pool{{Size: c.Max}}
+		return []autoscaler.Pool{{Size: c.Max}}
 	}
 	return pools
 }

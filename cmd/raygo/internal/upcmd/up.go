@@ -75,7 +75,7 @@ func Up(s *cli.Flags) *cobra.Command {
 					"unexpected %q: only --slurm takes arguments, after --; hosts are separated by commas",
 					args[0])
 			}
-			// From here on the flag has single hosts, so the scaler need not read a file or a pipe again.
+			// From here on the flag has single hosts, so the autoscaler need not read a file or a pipe again.
 			if c.Hosts, err = provider.Hosts(c.Hosts); err != nil {
 				return cli.Usagef("--ssh: %v", err)
 			}
@@ -261,7 +261,7 @@ func nothingUp(dir up.Dir) string {
 }
 
 // NoPeerAdvice returns what to tell a user when no peer answers. If a cluster of raygo up has lost
-// its scaler, it advises to resume that, since a raygo-peer started by hand would take the
+// its autoscaler, it advises to resume that, since a raygo-peer started by hand would take the
 // cluster's socket.
 func NoPeerAdvice() string {
 	const bare = "Start a peer with 'raygo-peer', or name the socket of one with --address unix:///PATH " +

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/raygo/raygo/cmd/internal/show"
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
 	"github.com/raygo/raygo/internal/platform"
 )
@@ -29,8 +29,8 @@ const queueWait = 15 * time.Second
 // drainWait is how long it waits for hosts that are no longer listed to leave.
 const drainWait = time.Minute
 
-// upInBackground starts the scaler, which is this command again with --background, in a session of
-// its own. It prints the scaler's messages until the first machines have joined or failed.
+// upInBackground starts the autoscaler, which is this command again with --background, in a session of
+// its own. It prints the autoscaler's messages until the first machines have joined or failed.
 func upInBackground(cmd *cobra.Command, dir up.Dir, c *up.Config) error {
 	resumed, err := dir.Resumable(c)
 	if err := errors.Join(err, os.MkdirAll(dir.Logs(), 0o700)); err != nil {
@@ -115,7 +115,7 @@ func givenFlags(cmd *cobra.Command) (args []string) {
 
 // settled reports whether raygo up can stop waiting and report the start. That is when the Min
 // machines have been asked for, and each has joined, has failed, or is still queued after
-// queueWait. A scaler that takes over from another may have to remove that one's machines before it
+// queueWait. An autoscaler that takes over from another may have to remove that one's machines before it
 // asks for any. Hosts that are no longer listed must have left, for up to drainWait.
 func settled(s *up.State, waited time.Duration) bool {
 	staying := 0
@@ -131,17 +131,17 @@ func settled(s *up.State, waited time.Duration) bool {
 	if staying < s.Min && !hasFailures(s) && waited <= queueWait {
 		return false
 	}
-	return !slices.ContainsFunc(s.Machines, func(m *scaler.Machine) bool {
+	return !slices.ContainsFunc(s.Machines, func(m *autoscaler.Machine) bool {
 		queued := m.State == provider.Queued && waited > queueWait
 		failed := m.Removing && s.Pools[m.Pool].Failures > 0
 		return m.Kept && m.Peer == "" && !queued && !failed && !m.Retry
 	})
 }
 
-func isLeaving(m *scaler.Machine) bool { return m.Removing || m.Left }
+func isLeaving(m *autoscaler.Machine) bool { return m.Removing || m.Left }
 
 func hasFailures(s *up.State) bool {
-	return slices.ContainsFunc(s.Pools, func(p scaler.Pool) bool { return p.Failures > 0 })
+	return slices.ContainsFunc(s.Pools, func(p autoscaler.Pool) bool { return p.Failures > 0 })
 }
 
 // reportStart says how the start went. A new cluster of which no machine could start or queue is ended.
@@ -170,7 +170,7 @@ func reportStart(cmd *cobra.Command, dir up.Dir, s *up.State, isNew bool) error 
 
 // upReport is what raygo up shows without flags.
 type upReport struct {
-	// Scaling says that the scaler runs. If it does not, the report is what the scaler saw last.
+	// Scaling says that the autoscaler runs. If it does not, the report is what the autoscaler saw last.
 	Scaling  bool         `json:"scaler_runs"`
 	Min      int          `json:"min"`
 	Max      int          `json:"max"`
@@ -238,7 +238,7 @@ func showUp(cmd *cobra.Command, s *cli.Flags, dir up.Dir) error {
 	})
 }
 
-func machineState(m *scaler.Machine) string {
+func machineState(m *autoscaler.Machine) string {
 	switch {
 	case isLeaving(m):
 		return "LEAVING"

@@ -6,15 +6,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/raygo/raygo/cmd/raygo/internal/autoscaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/provider"
-	"github.com/raygo/raygo/cmd/raygo/internal/scaler"
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
 )
 
 func TestOneRefusedMachineDoesNotEndThoseThatAreQueued(t *testing.T) {
-	taken := &scaler.Machine{Kept: true}
-	s := &up.State{Cluster: scaler.Cluster{
-		Min: 2, Pools: []scaler.Pool{{Failures: 1}}, Machines: []*scaler.Machine{taken},
+	taken := &autoscaler.Machine{Kept: true}
+	s := &up.State{Cluster: autoscaler.Cluster{
+		Min: 2, Pools: []autoscaler.Pool{{Failures: 1}}, Machines: []*autoscaler.Machine{taken},
 	}}
 	if settled(s, 2*queueWait) {
 		t.Error("the start is judged before Slurm was asked about the other job")
@@ -27,9 +27,9 @@ func TestOneRefusedMachineDoesNotEndThoseThatAreQueued(t *testing.T) {
 }
 
 func TestTheStartIsNotJudgedBeforeAMachineWasAskedFor(t *testing.T) {
-	old := &scaler.Machine{Kept: true, Peer: "of the last scaler", Removing: true}
-	for _, machines := range [][]*scaler.Machine{nil, {old}} {
-		s := &up.State{Cluster: scaler.Cluster{Min: 1, Pools: []scaler.Pool{{}}, Machines: machines}}
+	old := &autoscaler.Machine{Kept: true, Peer: "of the last scaler", Removing: true}
+	for _, machines := range [][]*autoscaler.Machine{nil, {old}} {
+		s := &up.State{Cluster: autoscaler.Cluster{Min: 1, Pools: []autoscaler.Pool{{}}, Machines: machines}}
 		if settled(s, 0) || !settled(s, 2*queueWait) {
 			t.Errorf("with %d machines it does not wait, or waits for ever", len(machines))
 		}

@@ -1,11 +1,11 @@
-// Package scaler decides which machines to add to a cluster, and which to remove. It does no I/O
+// Package autoscaler decides which machines to add to a cluster, and which to remove. It does no I/O
 // and has no clock.
 //
 // It never removes a machine whose peer is in the cluster. Peers leave by themselves when they are
-// idle, so the cluster shrinks even if the scaler is dead. Min of the machines are kept: they stay
-// as long as the peer on the scaler's own machine does.
+// idle, so the cluster shrinks even if the autoscaler is dead. Min of the machines are kept: they stay
+// as long as the peer on the autoscaler's own machine does.
 //
-// The scaler cannot tell silent machines from a loss of its own network. So while most machines are
+// The autoscaler cannot tell silent machines from a loss of its own network. So while most machines are
 // silent, it removes only those whose peers have announced that they leave, or whose state the
 // provider knows.
 //
@@ -16,12 +16,12 @@
 //
 //   - A queued machine above --min is cancelled when no task has waited for --idle-timeout.
 //   - A machine that ends before it joins, or has not joined after 5 minutes outside a queue, is a
-//     failure. The scaler then pauses for 10 seconds, doubles that up to 10 minutes, and tries one
+//     failure. The autoscaler then pauses for 10 seconds, doubles that up to 10 minutes, and tries one
 //     machine at a time until one joins. Each SSH host has one minute to join, and a pause of its own.
 //   - A silent machine is replaced at once if its provider says that it has ended, and never if that
 //     says that it runs, or ssh cannot reach it. If the provider does not know, it is replaced after
 //     the grace period if its peer has crashed, and otherwise after 5 minutes at least.
-package scaler
+package autoscaler
 
 import (
 	"fmt"
@@ -167,7 +167,7 @@ type Cluster struct {
 	Since time.Time `json:"-"`
 }
 
-// CutOff reports whether more machines are silent than present, which suggests that the scaler
+// CutOff reports whether more machines are silent than present, which suggests that the autoscaler
 // itself has lost the network. One machine that has crashed does not count as silent. Further ones
 // do, because a firewall can look like a crash of all at once.
 func (c *Cluster) CutOff() bool {

@@ -1,4 +1,4 @@
-package scaler
+package autoscaler
 
 import (
 	"maps"
@@ -260,7 +260,7 @@ func TestASilentMachineIsReplacedUnlessItIsKnownToRun(t *testing.T) {
 	}
 }
 
-func TestAScalerThatIsCutOffRemovesNothing(t *testing.T) {
+func TestAAutoscalerThatIsCutOffRemovesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		machines, lost   int
 		crashed, awaited bool
