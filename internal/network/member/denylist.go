@@ -29,7 +29,7 @@ var (
 	ErrDenyListFull = errors.New("the deny list is full")
 )
 
-// Denied is a peer that was revoked, or a token that was revoked.
+// Denied is a peer or a token that was revoked.
 type Denied struct {
 	Peer  peer.ID
 	Since time.Time // whole seconds

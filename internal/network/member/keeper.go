@@ -195,14 +195,14 @@ func (k *Keeper) Revoke(p peer.ID) (DenyList, error) {
 	return list, nil
 }
 
-// Revoke is Revoke for a token: nobody joins by it any more. With members, all who did are revoked.
-func (k *Keeper) Revoke(token string, members bool) (DenyList, error) {
+// RevokeToken is Revoke for a token: nobody joins by it any more. With members, all who did are revoked.
+func (k *Keeper) RevokeToken(token string, members bool) (DenyList, error) {
 	if !IsTokenID(token) {
 		return DenyList{}, errors.New("revoke a token: its ID has 16 lower-case letters and digits")
 	}
 	entries := []peer.ID{tokenEntry(revokedToken, token)}
 	if members {
-		entries = append(entries, tokenEntry(revokedToken, token))
+		entries = append(entries, tokenEntry(revokedMembers, token))
 	}
 	list, err := k.deny(entries...)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 // A deny list names tokens in the form of peer IDs that no key has. So releases that know no tokens
 // still keep such entries and pass them on.
 const (
-	revokedToken = "token "   // nobody joins by it any more
-	revokedToken = "members " // those who did are revoked
+	revokedToken   = "token "   // nobody joins by it any more
+	revokedMembers = "members " // those who did are revoked
 )
 
 // maxRivals bounds the deny lists that count besides the one in force.
@@ -31,9 +31,9 @@ func (d Denied) Token() (id string, members bool) {
 	if err != nil || h.Code != multihash.IDENTITY {
 		return "", false
 	}
-	for _, kind := range []string{revokedToken, revokedToken} {
+	for _, kind := range []string{revokedToken, revokedMembers} {
 		if id, ok := strings.CutPrefix(string(h.Digest), kind); ok && IsTokenID(id) {
-			return id, kind == revokedToken
+			return id, kind == revokedMembers
 		}
 	}
 	return "", false
@@ -55,7 +55,7 @@ func (m *Membership) revocation(c Certificate) error {
 	switch {
 	case m.denies(c.Peer):
 		return ErrDenied
-	case c.Token != "" && m.denies(tokenEntry(revokedToken, c.Token)):
+	case c.Token != "" && m.denies(tokenEntry(revokedMembers, c.Token)):
 		return fmt.Errorf("%w, with all who joined by token %s", ErrDenied, c.Token)
 	case c.provisional() && m.denies(tokenEntry(revokedToken, c.Token)):
 		return ErrTokenRevoked

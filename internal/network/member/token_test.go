@@ -144,7 +144,7 @@ func TestRevocationFollowsTheChain(t *testing.T) {
 		refused [4]bool // provisional, admitted, renewed, delegated
 	}{
 		"the token":       {Denied{Peer: tokenEntry(revokedToken, id)}, [4]bool{true, false, false, false}},
-		"and its members": {Denied{Peer: tokenEntry(revokedToken, id)}, [4]bool{true, true, true, true}},
+		"and its members": {Denied{Peer: tokenEntry(revokedMembers, id)}, [4]bool{true, true, true, true}},
 		"the client":      {Denied{Peer: c.admitted.Peer}, [4]bool{true, true, true, true}},
 	} {
 		m := enter(t, a, 11, RolePeer)

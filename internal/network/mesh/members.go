@@ -269,10 +269,10 @@ func (m *Mesh) Revoke(ctx context.Context, p peer.ID) (*ipc.Revoked, error) {
 	return m.deny(ctx, &ipc.Revoked{PeerID: p.String()}, func() (member.DenyList, error) { return m.keeper.Revoke(p) })
 }
 
-// Revoke is Revoke for a token. With members, all who joined by it are revoked too.
-func (m *Mesh) Revoke(ctx context.Context, token string, members bool) (*ipc.Revoked, error) {
+// RevokeToken is Revoke for a token. With members, all who joined by it are revoked too.
+func (m *Mesh) RevokeToken(ctx context.Context, token string, members bool) (*ipc.Revoked, error) {
 	return m.deny(ctx, &ipc.Revoked{Token: token},
-		func() (member.DenyList, error) { return m.keeper.Revoke(token, members) })
+		func() (member.DenyList, error) { return m.keeper.RevokeToken(token, members) })
 }
 
 // deny calls sign for a new deny list, spreads that list, and fills in the rest of r from it.

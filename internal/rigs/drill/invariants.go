@@ -108,13 +108,15 @@ func (r *run) checkScript() {
 		at := r.nameOf(n.Peer)
 		switch {
 		case seen[n.Copy]:
-			r.t.Errorf("%s: at %s the copy at %s still runs, after another has begun", invariantScript, r.clock(n.Time), at)
+			r.t.Errorf("%s: at %s the copy at %s still runs, after another has begun",
+				invariantScript, r.clock(n.Time), at)
 			return
 		case r.kinds[at] != Server && !r.excused(excuseScriptOnLaptop, r.lostAll()):
 			r.t.Errorf("%s: it runs on the laptop", invariantScript)
 		case i == 0 || r.excused(excuseScriptRestarts, r.lost(r.programAt)):
 		case !r.excused(excuseScriptLosesQuorum, r.lostQuorumOfScript()):
-			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost", r.invariant(), r.clock(n.Time))
+			r.t.Errorf("%s: at %s the script starts again, though its machine was not lost",
+				r.invariant(), r.clock(n.Time))
 		}
 		seen[n.Copy] = true
 	}
@@ -129,7 +131,8 @@ func (r *run) checkScript() {
 	})
 	isForgotten := err != nil && len(r.struck(stops)) > 0 // A simulated peer keeps no history on disk.
 	if !finished && !isForgotten {
-		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)", r.invariant(), row.State, row.Reason, err)
+		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)",
+			r.invariant(), row.State, row.Reason, err)
 	}
 }
 

@@ -112,7 +112,8 @@ func (j *Job) stays() {
 		}
 		for _, v := range p.core.Jobs() {
 			if v.ID == j.ID {
-				w.Fail("invariant 6: the driver of job %d is gone since %s, and %s still has %+v", j.n, goneAfter, p.Name, v)
+				w.Fail("invariant 6: the driver of job %d is gone since %s, and %s still has %+v",
+					j.n, goneAfter, p.Name, v)
 			}
 		}
 	}

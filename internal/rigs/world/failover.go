@@ -154,7 +154,8 @@ func (j *Job) readHistory() {
 		for _, op := range w.History {
 			for _, p := range w.peers {
 				if p.client != nil && p.client.open[op.Object] == op {
-					w.Fail("invariant 5: the Get of %s at %s, asked at %s, has no answer", show(op.Object), p.Name, op.From)
+					w.Fail("invariant 5: the Get of %s at %s, asked at %s, has no answer",
+						show(op.Object), p.Name, op.From)
 				}
 			}
 		}

@@ -266,7 +266,8 @@ func (l *invariants) leftovers() {
 				o.idle = l.w.now
 			}
 			if l.w.now-o.idle > goneAfter {
-				l.w.Fail("invariant 6: %s still has object %s, needed by nobody for %s", p.Name, show(id), l.w.now-o.idle)
+				l.w.Fail("invariant 6: %s still has object %s, needed by nobody for %s",
+					p.Name, show(id), l.w.now-o.idle)
 				return
 			}
 		}

@@ -71,7 +71,8 @@ func (ch *chatter) cancel(d *plan) {
 		_ = w.Run(w.now+5*time.Second, nil)
 		if i := slices.IndexFunc(w.peers, keeps); i >= 0 && w.now > w.lastFault+20*time.Minute {
 			p := w.peers[i]
-			w.Fail("invariant 6: %s is left with %d objects, %+v and %+v", p.Name, len(p.store), p.core.Jobs(), p.core.Logs())
+			w.Fail("invariant 6: %s is left with %d objects, %+v and %+v",
+				p.Name, len(p.store), p.core.Jobs(), p.core.Logs())
 		}
 	}
 }

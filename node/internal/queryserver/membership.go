@@ -50,7 +50,7 @@ func (s *Server) revoke(ctx context.Context, q *ipc.Query) (*ipc.Revoked, error)
 			"the peers of one user on one machine share a key")
 	}
 	if member.IsTokenID(q.ID) {
-		return s.Mesh.Revoke(ctx, q.ID, slices.Contains(q.Filters, "members"))
+		return s.Mesh.RevokeToken(ctx, q.ID, slices.Contains(q.Filters, "members"))
 	}
 	p, err := peer.Decode(q.ID)
 	if err != nil {

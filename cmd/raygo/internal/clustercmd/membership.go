@@ -45,7 +45,7 @@ If the machine has the cluster key, create a new cluster.`,
 			case r.members && !member.IsTokenID(r.id):
 				return cli.Usagef("--members is for tokens, but the argument is neither a token's ID nor a file that " +
 					"contains a token")
-			case r.endsJobs && !r.revokes():
+			case r.endsJobs && !r.removesMembers():
 				return cli.Usagef("--end-jobs applies to revoked members: add --members")
 			}
 			return r.run(cmd, s)
@@ -64,7 +64,7 @@ type revocation struct {
 	endsJobs bool
 }
 
-func (r *revocation) revokes() bool { return r.members || !member.IsTokenID(r.id) }
+func (r *revocation) removesMembers() bool { return r.members || !member.IsTokenID(r.id) }
 
 // run revokes. It lists jobs before that, since those of a revoked owner vanish for a while, and afterwards, since
 // only then no more can come.
@@ -79,9 +79,9 @@ func (r *revocation) run(cmd *cobra.Command, s *cli.Flags) error {
 	if err != nil {
 		return err
 	}
-	e := revocation{Jobs: []ipc.JobRow{}, UsersJobs: []ipc.JobRow{}}
+	e := revokeResult{Jobs: []ipc.JobRow{}, UsersJobs: []ipc.JobRow{}}
 	jobs := livingJobs{}
-	if r.revokes() {
+	if r.removesMembers() {
 		e.IsPartial = !jobs.add(ctx, c)
 	}
 	q := ipc.Query{Op: ipc.QueryRevoke, ID: r.id}
@@ -91,7 +91,7 @@ func (r *revocation) run(cmd *cobra.Command, s *cli.Flags) error {
 	if e.Revoked, err = ask.One[ipc.Revoked](ctx, c, q); err != nil {
 		return err
 	}
-	if r.revokes() {
+	if r.removesMembers() {
 		jobs.add(ctx, c)
 		e.pickJobs(jobs, before.Rows, r.user)
 	}

@@ -1,4 +1,4 @@
-"""The script that a peer starts to get a worker: ``python _boot.py START.json``, or a template of workers.
+"""The script that a peer starts to get a worker: ``python _boot.py START.json``, or a fork server of workers.
 
 It sets sys.path as the peer says (internal/process/python/environment.go) and loads the driver's own raygo, so the
 interpreter needs no package at all.

@@ -1,7 +1,7 @@
 """Tells which packages a worker may have imported before it gets a function or a class.
 
 Those are the ones that unpickling would import before any other code runs. Nothing can then have changed what
-they read at import, so it makes no difference that a template has done it: see `_worker._template`.
+they read at import, so it makes no difference that a fork server has done it: see `_worker._template`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ VARIABLE = "RAYGO_IMPORTS"  # raygo.ImportsVariable
 KNOWN = ("numpy", "pandas", "pyarrow", "torch", "ray.data", "ray.rllib", "ray.serve", "ray.train", "ray.tune")
 
 # The packages that importing each of these imports too. They are left out of the variable, since naming them would only
-# give classes of calls different templates.
+# give classes of calls different fork servers.
 _BRINGS = {
     "pandas": ("numpy",),
     "ray.data": ("numpy", "pandas", "pyarrow"),
@@ -32,7 +32,7 @@ _BRINGS = {
 # RLlib imports each of these that it finds, and they are not known to survive a fork.
 _FRAMEWORKS_OF_RLLIB = ("tensorflow", "jax")
 
-# Functions that each worker calls after a template has forked it. `_libraries` adds those that Ray's libraries need.
+# Functions that each worker calls after a fork server has forked it. `_libraries` adds those that Ray's libraries need.
 renewals: set[Callable[[], object]] = set()
 
 _GPU_DRIVERS = ("/dev/nvidia", "/dev/kfd", "/dev/dxg")  # of NVIDIA, AMD and WSL 2
@@ -62,7 +62,7 @@ def variables(pickled: bytes) -> dict[str, str]:
 
 
 def may_share(package: str) -> bool:
-    """Say whether a template may import a package in this environment."""
+    """Say whether a fork server may import a package in this environment."""
     if package == "ray.rllib":
         from importlib.util import find_spec
 

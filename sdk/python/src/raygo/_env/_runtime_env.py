@@ -105,7 +105,7 @@ def _absolute(named: Any) -> Any:
 
 
 def enter(start: Mapping[str, Any]) -> None:
-    """Makes the PythonEnv of a worker what its calls inherit, unless its template has."""
+    """Makes the PythonEnv of a worker what its calls inherit, unless its fork server has."""
     global inherited
     setup = start["env"]
     if inherited is setup:

@@ -165,7 +165,7 @@ def release_freed_memory() -> None:
         libc.malloc_trim(ctypes.c_size_t(0))
 
 
-# The rest is for templates, which peers start only on Linux.
+# The rest is for fork servers, which peers start only on Linux.
 
 
 def death_signal() -> int:

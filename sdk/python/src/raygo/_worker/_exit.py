@@ -69,7 +69,7 @@ def run_handlers(wait: float = _CHILDREN) -> None:
 def close_files(drop: Callable[[], object]) -> None:
     """Run the finalizers of the objects that `drop` lets go of, and then close the files that are open for writing."""
     if _runtime_env.SHARED_MODULES in os.environ:
-        gc.unfreeze()  # the template may have opened a log
+        gc.unfreeze()  # the fork server may have opened a log
     # The list keeps them from the collector, which may close a file before the buffer that writes to it.
     files: list[Any] = [each for each in gc.get_objects() if issubclass(type(each), _FILE)]  # type: ignore[arg-type]
     drop()

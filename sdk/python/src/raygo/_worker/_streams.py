@@ -143,7 +143,7 @@ def standard() -> tuple[Stream, Stream]:
 
 
 def claim() -> None:
-    """Mark the streams as this process's own, in a worker that a template has forked.
+    """Mark the streams as this process's own, in a worker that a fork server has forked.
 
     The fork has made them hold unfinished lines back, which only the child of a task needs to do.
     """

@@ -1,4 +1,4 @@
-"""The template: a process from which workers are forked. internal/process/launch/template.go has the protocol.
+"""The fork server: a process from which workers are forked. internal/process/launch/forkserver.go has the protocol.
 
 It has started just as its workers would, with their directory, environment and isolation. It imports none of the user's
 modules, except for `shared_modules`, whose own rules are in `_shared`. Whenever a worker might differ from a new
@@ -8,20 +8,20 @@ The *cell* is the helper process that isolates a job, and is the parent of its w
 its RLIMIT_LOCKS, which the processes that it starts inherit.
 
 If unpickling a function or class begins by importing numpy, pandas, pyarrow, torch, or Ray's Data, Serve, Train or
-Tune, the template has those too. Without any of them, the first worker is a new interpreter. The user's modules are
+Tune, the fork server has those too. Without any of them, the first worker is a new interpreter. The user's modules are
 always imported in the worker. So are the packages that come after one of them, or that a function imports when it
 runs.
 
 A forked worker has its own process ID, random state and output, and the same limits and isolation as a new one. The
-workers of one template share the seed of `hash()` for strings and the addresses of their modules, and `gc` does not
-visit the template's objects. Arrow's jemalloc pool, if a task switches to it, has no background thread. The code of
-`.pth` files runs once, in the template: turn templates off if it keeps a process ID or random state.
+workers of one fork server share the seed of `hash()` for strings and the addresses of their modules, and `gc` does not
+visit the fork server's objects. Arrow's jemalloc pool, if a task switches to it, has no background thread. The code of
+`.pth` files runs once, in the fork server: turn fork servers off if it keeps a process ID or random state.
 
 A worker is not forked if it has accelerators other than GPUs, an enforced `memory` limit, `conda`, `py_executable`, or
 a `sitecustomize` or `usercustomize` from outside the standard library. Workers also start as new interpreters if the
-template dies or hangs, or if an import or a `.pth` file in it prints something, leaves a file open, starts a thread or
-initialises CUDA. Workers with different GPUs have different templates. A peer has at most 16 templates. Each ends with
-its job, or a minute after its last fork.
+fork server dies or hangs, or if an import or a `.pth` file in it prints something, leaves a file open, starts a thread
+or initialises CUDA. Workers with different GPUs have different fork servers. A peer has at most 16 fork servers. Each
+ends with its job, or a minute after its last fork.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ def serve(start_file: str, start: Mapping[str, Any], packages: Sequence[str]) ->
     packages = list(itertools.takewhile(_heavy.may_share, packages))
     shared = None
     if _runtime_env.SHARED_MODULES in os.environ:
-        from raygo._worker._shared._server import Server  # other templates start faster without it
+        from raygo._worker._shared._server import Server  # other fork servers start faster without it
 
         _runtime_env.enter(start)
         _parent.announce(start_file, "")  # it also tells where the job's folder is

@@ -31,7 +31,7 @@ _CACHE_VARIABLES = ("XDG_CACHE_HOME", "HF_HOME", "HF_HUB_CACHE", "TORCH_HOME", "
 versions: dict[str, Version] = {}
 # The digest of each file that has run as a module, as it was then.
 executed: dict[str, str] = {}
-# When the import of shared_modules began, by time_ns(), or 0. A worker inherits that import from its template.
+# When the import of shared_modules began, by time_ns(), or 0. A worker inherits that import from its fork server.
 shared_import_began = 0
 
 

@@ -71,7 +71,7 @@ def _drop_if_stale() -> None:
 
 @contextlib.contextmanager
 def loading_function() -> Iterator[None]:
-    """Around a worker's first function: import the modules, unless the template's are still current.
+    """Around a worker's first function: import the modules, unless the fork server's are still current.
 
     The function may bring the module from the driver. An import at the worker's start would also have to end within
     --worker-start.

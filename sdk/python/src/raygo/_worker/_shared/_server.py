@@ -1,4 +1,4 @@
-"""Makes a template with shared modules safe to fork.
+"""Makes a fork server with shared modules safe to fork.
 
 Thread pools that start again on demand are ended. Any thread that is left makes `_template` refuse, so no worker can
 wait for one that it lacks.
@@ -34,7 +34,7 @@ _THREADS_END, _POLL = 0.5, 0.01  # seconds
 
 
 class Server:
-    """What a template knows of its shared modules."""
+    """What a fork server knows of its shared modules."""
 
     def __init__(self, refuse: Callable[[str], NoReturn]) -> None:
         """Import the modules, and call `refuse` with the reason if workers cannot share them."""

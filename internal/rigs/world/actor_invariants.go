@@ -107,7 +107,8 @@ func (s *service) checkQuiet() {
 	s.checkBundles(held)
 	for _, p := range w.peers {
 		if total, free := p.core.Capacity(); total[model.CPU]-free[model.CPU] != held[p] {
-			w.Fail("invariant 3: %s has %v of %v free, and its counters and bundles hold %v", p.Name, free, total, held[p])
+			w.Fail("invariant 3: %s has %v of %v free, and its counters and bundles hold %v",
+				p.Name, free, total, held[p])
 		}
 	}
 }

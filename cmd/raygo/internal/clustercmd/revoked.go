@@ -25,8 +25,8 @@ const (
 	cancelPause  = time.Second
 )
 
-// revocation is what cluster revoke prints.
-type revocation struct {
+// revokeResult is what cluster revoke prints.
+type revokeResult struct {
 	ipc.Revoked
 
 	// Jobs are those that the revoked members had submitted, and that had not ended.
@@ -57,7 +57,7 @@ func (l livingJobs) add(ctx context.Context, c *ask.Client) (isWhole bool) {
 
 // pickJobs finds the jobs that the revocation concerns. members are as they were before it, and user is that of the
 // token, if it is known.
-func (e *revocation) pickJobs(jobs livingJobs, members []ipc.MemberRow, user string) {
+func (e *revokeResult) pickJobs(jobs livingJobs, members []ipc.MemberRow, user string) {
 	revoked := map[string]bool{e.PeerID: true, e.Token: true}
 	delete(revoked, "")
 	e.revoked = revoked
@@ -90,7 +90,7 @@ func (e *revocation) pickJobs(jobs livingJobs, members []ipc.MemberRow, user str
 }
 
 // endJobs cancels the jobs by force, since their code is no longer trusted to end when asked.
-func (e *revocation) endJobs(ctx context.Context, c *ask.Client) error {
+func (e *revokeResult) endJobs(ctx context.Context, c *ask.Client) error {
 	for began := time.Now(); ; {
 		var errs []error
 		for i := range e.Jobs {
@@ -104,7 +104,7 @@ func (e *revocation) endJobs(ctx context.Context, c *ask.Client) error {
 }
 
 // endJob cancels a job unless its row says that it is stopped, as it does after a success.
-func (e *revocation) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) error {
+func (e *revokeResult) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) error {
 	if j.State == ipc.JobStopped {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (e *revocation) endJob(ctx context.Context, c *ask.Client, j *ipc.JobRow) e
 
 // giveUpVoters does what 'raygo recover PEER' does for the revoked peers that keep a job's log. The job cannot even
 // end while it waits for them.
-func (e *revocation) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobRow) {
+func (e *revokeResult) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.JobRow) {
 	for _, peer := range append([]string{j.PeerID, j.Member}, j.Followers...) {
 		if e.revoked[peer] {
 			// If this fails, the next cancel says what the job waits for.
@@ -130,7 +130,7 @@ func (e *revocation) giveUpVoters(ctx context.Context, c *ask.Client, j *ipc.Job
 }
 
 // printJobs lists the jobs, and says how to end those that run.
-func (e *revocation) printJobs(w io.Writer) {
+func (e *revokeResult) printJobs(w io.Writer) {
 	if len(e.Jobs) > 0 {
 		fmt.Fprintln(w, "\nJobs of the revoked members:")
 		show.Rows(w, e.Jobs, jobColumns, false)
