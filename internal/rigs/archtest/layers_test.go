@@ -67,8 +67,10 @@ var layers = []layer{
 		why:      "it only puts the store or gossip on the network",
 	},
 	{
-		packages: []string{"sdk", "internal/ipc", "sdk/internal/..."},
-		only:     []string{"sdk/internal/...", "internal/..."}, never: slices.Concat(corePackages, peerPackages),
+		packages: []string{
+			"sdk", "internal/ipc", "sdk/internal/govalue", "sdk/internal/inputs", "sdk/internal/unsaved",
+		},
+		only: []string{"sdk/internal/...", "internal/..."}, never: slices.Concat(corePackages, peerPackages),
 		why: "a program talks to its peer through internal/ipc alone",
 	},
 	{
