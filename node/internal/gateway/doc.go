@@ -21,7 +21,7 @@
 //
 // A proxy serves one process and one actor. It submits calls in the order in which they reach it. If
 // it loses the actor's job, the calls that were under way fail, unless the actor has checkpoints: that job
-// then remembers them, and they are sent again. docs/learn/checkpoints.md has the limits of that.
+// then remembers them, and they are sent again. docs/reference/limits.md has the limits of that.
 //
 // # What the caller sees
 //

@@ -38,6 +38,10 @@
 //     (pool.go). What it lacks there is prefetched (prefetch.go). An idle peer steals it if the estimate says
 //     that moving beats waiting (steal.go).
 //
+// A task that needs GPUs goes to the suitable peer with the fewest free ones, which leaves whole machines for large
+// requests. An actor starts at the peer that holds its constructor's large arguments, unless that peer already has
+// too many actors (spread.go). A peer that has proved slow is tried again after five minutes (speed.go).
+//
 // Classes of a job that need the same room share a pool of such tasks, and a slot that one class was offered
 // goes to the best task of them all (match.go). Independent calls stay in a plain queue, and cost nothing more.
 //
@@ -61,6 +65,14 @@
 //   - A task waits for a near peer (far.go), or under SPREAD for an emptier one (spread.go).
 //   - A retry waits for a peer at which it has failed less often (retry.go).
 //
+// Once a peer's free capacity has been unused for 2 to 3 s, the oldest tasks that fit start there. That bounds the
+// cost of a wrong estimate. Only these facts allow a longer wait:
+//
+//   - Moving the task's inputs to the idle peer, and its result back from a far one, would take longer.
+//   - The task is a source, and the peer's object store is more than 70 % full. It then waits up to 30 s.
+//   - It is the task's last attempt, and it waits for a healthier peer (docs/reference/failures.md).
+//   - A declared limit, a reservation for a larger task or a shortage of memory keeps the task out.
+//
 // # Getting slots
 //
 //   - A task starts here without a message if its inputs are here and half of the CPUs stay free (turn.go).
@@ -70,6 +82,8 @@
 //   - The bid of a peer with a high latency is not waited for (far.go).
 //   - A class that has placed nothing for a second has a few peers set room aside (overdue.go).
 //   - Of two classes of a job, the one that fewer peers can run gets a slot first (package rank).
+//
+// A nested task does not reach this package if its caller's peer has room for it, or will have within 20 ms.
 //
 // The last 8,192 decisions are kept with the terms of each bid, for raygo explain (decision.go).
 //
