@@ -11,6 +11,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
 )
 
 // link is one link for as long as it has one connection. A link that rests and wakes gets a new value.
@@ -83,10 +84,8 @@ type in struct {
 	// frame is incomplete.
 	partial       atomic.Int64
 	frames, bytes atomic.Uint64
-	// tokens and refilled are a token bucket for the frames that the peer may still send. Only the
-	// reader uses them.
-	tokens   float64
-	refilled time.Time
+	// limit bounds the rate of the frames that the peer sends.
+	limit *rate.Limiter
 	// read counts all bytes read from the stream, and partialAt is its value when partial was last set. Only the reader
 	// uses them.
 	partialAt, read int
@@ -107,7 +106,7 @@ func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]netw
 			s: streams[c], limit: m.cfg.MaxQueue[c], total: &m.budget, bulk: l.bulk.written,
 			fail: l.unwritable, wait: &l.wait,
 		}
-		l.ins[c] = in{tokens: float64(2 * m.cfg.MaxRate[c]), refilled: l.since}
+		l.ins[c] = in{limit: rate.NewLimiter(rate.Limit(m.cfg.MaxRate[c]), 2*m.cfg.MaxRate[c])}
 	}
 	l.heard.Store(l.since.UnixNano())
 	l.usedAt.Store(l.since.UnixNano())
@@ -218,7 +217,7 @@ func (l *link) read(c Class) error {
 		i.bytes.Add(uint64(r.n))
 		i.progress(&r, now)
 		if len(frames) > 0 {
-			if err := i.allow(len(frames), l.m.cfg.MaxRate[c], now); err != nil {
+			if err := i.allow(len(frames), now); err != nil {
 				return err
 			}
 			i.frames.Add(uint64(len(frames)))
@@ -269,19 +268,16 @@ func (i *in) progress(r *reader, now time.Time) {
 }
 
 // allow counts frames against the rate that a peer may send at.
-func (i *in) allow(frames, rate int, now time.Time) error {
-	i.tokens = min(i.tokens+now.Sub(i.refilled).Seconds()*float64(rate), float64(2*rate))
-	i.refilled = now
-	i.tokens -= float64(frames)
-	if i.tokens < 0 {
-		return violation(fmt.Sprintf("it sends more than %d frames a second", rate))
+func (i *in) allow(frames int, now time.Time) error {
+	if !i.limit.AllowN(now, frames) {
+		return violation(fmt.Sprintf("it sends more than %.0f frames a second", i.limit.Limit()))
 	}
 	return nil
 }
 
 // note handles a note from the peer.
 func (l *link) note(c Class, kind note, body []byte) error {
-	if err := l.ins[c].allow(1, l.m.cfg.MaxRate[c], time.Now()); err != nil {
+	if err := l.ins[c].allow(1, time.Now()); err != nil {
 		return err
 	}
 	switch kind {

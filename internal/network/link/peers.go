@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
+	"golang.org/x/time/rate"
 
 	"github.com/raygo/raygo/internal/backoff"
 )
@@ -61,9 +62,8 @@ type entry struct {
 	// bans counts the peer's recent bans. It starts again an hour after the last one has ended.
 	bans   int
 	banned time.Time // when the ban ends
-	// shakes and shakeAt are a token bucket for the peer's incoming handshakes.
-	shakes  float64
-	shakeAt time.Time
+	// shakes bounds the rate of the peer's incoming handshakes.
+	shakes *rate.Limiter
 }
 
 // A peer may start shakeRate handshakes a second, in bursts of up to shakeBurst.
@@ -83,7 +83,7 @@ func (m *Mesh) entry(id peer.ID) (*entry, error) {
 		return nil, fmt.Errorf("%w: %d peers are known, at most %d may be", ErrFull, len(m.peers), 2*m.cfg.MaxLinks)
 	}
 	now := time.Now()
-	e := &entry{id: id, name: name, since: now, shakes: shakeBurst, shakeAt: now}
+	e := &entry{id: id, name: name, since: now, shakes: rate.NewLimiter(shakeRate, shakeBurst)}
 	m.peers[name] = e
 	return e, nil
 }
@@ -104,12 +104,9 @@ func (e *entry) idle(now time.Time, age time.Duration) bool {
 
 // allowHandshake counts an inbound handshake and reports whether it is within the rate limit.
 func (e *entry) allowHandshake(now time.Time) bool {
-	e.shakes = min(e.shakes+now.Sub(e.shakeAt).Seconds()*shakeRate, shakeBurst)
-	e.shakeAt = now
-	if e.shakes < 1 {
+	if !e.shakes.AllowN(now, 1) {
 		return false
 	}
-	e.shakes--
 	return true
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"golang.org/x/time/rate"
 
 	"github.com/raygo/raygo/gossip"
 )
@@ -22,22 +23,10 @@ const (
 
 // author is one sender's token bucket and replay window.
 type author struct {
-	// tokens is how many more messages the sender could send at the time at.
-	tokens float64
-	at     time.Time
-	high   uint64 // highest sequence number of its messages
-	seen   uint64 // bit i: high-i was seen
-}
-
-// take takes a token if there is one.
-func (a *author) take(now time.Time, burst, rate float64) bool {
-	a.tokens = min(burst, a.tokens+max(0, now.Sub(a.at).Seconds())*rate)
-	a.at = now
-	if a.tokens < 1 {
-		return false
-	}
-	a.tokens--
-	return true
+	limit *rate.Limiter
+	at    time.Time // of its latest message that was no replay
+	high  uint64    // highest sequence number of its messages
+	seen  uint64    // bit i: high-i was seen
 }
 
 // fresh reports whether a message with this number was not seen, and notes it.
@@ -67,14 +56,15 @@ func (a *author) fresh(number uint64) bool {
 
 // authors rate-limits many senders, each separately.
 type authors struct {
-	burst, rate float64
+	burst     int
+	perSecond rate.Limit
 
 	mu   sync.Mutex // guards byID
 	byID map[peer.ID]*author
 }
 
-func newAuthors(burst, rate float64) *authors {
-	return &authors{burst: burst, rate: rate, byID: map[peer.ID]*author{}}
+func newAuthors(burst int, perSecond rate.Limit) *authors {
+	return &authors{burst: burst, perSecond: perSecond, byID: map[peer.ID]*author{}}
 }
 
 // outcome is the result of spend.
@@ -96,13 +86,14 @@ func (s *authors) spend(now time.Time, p peer.ID, number []byte) outcome {
 		if len(s.byID) >= maxAuthors {
 			s.forgetOldest()
 		}
-		a = &author{tokens: s.burst, at: now}
+		a = &author{limit: rate.NewLimiter(s.perSecond, s.burst), at: now}
 		s.byID[p] = a
 	}
-	switch {
-	case len(number) == 8 && !a.fresh(binary.BigEndian.Uint64(number)):
+	if len(number) == 8 && !a.fresh(binary.BigEndian.Uint64(number)) {
 		return replayed
-	case !a.take(now, s.burst, s.rate):
+	}
+	a.at = now
+	if !a.limit.AllowN(now, 1) {
 		return tooMany
 	}
 	return fine
