@@ -20,7 +20,7 @@ step_worlds() {
   simulate ./internal/rigs/worlds -run '^Test(Actor|Failover)?Worlds$' -first "$SEED" -worlds "$WORLDS" || failed=1
   simulate ./internal/rigs/worlds -run '^Test(WorldsWithBrokenPeers|MediumValues)$' -first "$SEED" -worlds $((WORLDS / 4)) || failed=1
   simulate ./internal/rigs/world -run '^TestChatter' -first "$SEED" -chatters $((WORLDS / 8)) || failed=1
-  simulate ./internal/rigs/world -run '^TestPrivateCallsCostNoMore' -first "$SEED" -patterns $((WORLDS / 4)) || failed=1
+  simulate ./internal/rigs/world -run '^TestPrivateCallsRunLike' -first "$SEED" -patterns $((WORLDS / 4)) || failed=1
   return $failed
 }
 
