@@ -238,6 +238,10 @@ func (j *Job) submit(i int) {
 	for _, d := range t.Deps {
 		e.Deps = append(e.Deps, j.id(d).Object(0))
 	}
+	if t.Removes > 0 {
+		group := j.id(t.Removes - 1)
+		e.Args = group[:]
+	}
 	j.owner.step(e)
 	if t.StartWithin > 0 {
 		j.mustStart(i, t.StartWithin)

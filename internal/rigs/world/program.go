@@ -17,7 +17,12 @@ type Program struct {
 }
 
 // Class is a function with its options.
-type Class struct{ Options model.Options }
+type Class struct {
+	Options model.Options
+
+	// Group is 1 + the index of the call that creates the placement group in which the class runs, or 0.
+	Group int
+}
 
 // Task is one call. Its value follows from its number and from the values of
 // what it takes and of what it calls.
@@ -53,6 +58,9 @@ type Task struct {
 
 	// Meets is where the call waits for others before it begins its work, or nil.
 	Meets *Meeting
+
+	// Removes is 1 + the index of the call that has created the placement group which this one removes, or 0.
+	Removes int
 
 	BloatFirst int     // this many attempts use all memory of their machine
 	CrashFirst int     // this many attempts crash their worker

@@ -57,8 +57,12 @@ func (p *Peer) classID(j *Job, class int) msg.ClassID {
 	id := p.nextClass
 	p.classIDs[key], p.classes[id] = id, key
 	c := &j.Program.Classes[class]
+	options := c.Options
+	if c.Group > 0 {
+		options.Group = &model.Membership{ID: j.id(c.Group - 1), Bundle: model.AnyBundle}
+	}
 	p.step(&msg.ClassDefined{
-		Class: id, Job: j.ID, Function: j.function(class), Options: c.Options,
+		Class: id, Job: j.ID, Function: j.function(class), Options: options,
 		Def: binary.AppendUvarint(nil, uint64(class)),
 	})
 	return id

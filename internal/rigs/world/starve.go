@@ -49,6 +49,9 @@ func (l *invariants) chances(f func(j *Job, class int, k chance)) {
 			if class < 0 || d.Job != j.ID || d.Infeasible != "" || j.awaitsTransfer(class) {
 				continue
 			}
+			if j.Program.Classes[class].Group > 0 { // Free CPUs outside its group are of no use to it.
+				continue
+			}
 			for _, p := range w.peers {
 				if o := &j.Program.Classes[class].Options; l.room(j, p, o) && !l.setAside(p, o) {
 					f(j, class, chance{d.Function, p})

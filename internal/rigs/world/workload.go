@@ -21,7 +21,7 @@ const (
 	Scarcity                         // some functions need what only some peers have
 	Tenants                          // another job fills peers, for a while or for good
 	Wrapper                          // unlike work runs under one function
-	Gangs                            // tasks keep their CPUs until all of them have started
+	Gangs                            // tasks of a placement group keep their CPUs until all have started
 	Rendezvous                       // more tasks than CPUs block until all of them have started
 	RareErrors                       // a few attempts fail
 	FrequentErrors                   // up to half of all attempts fail, wherever they run

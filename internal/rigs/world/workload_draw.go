@@ -31,14 +31,17 @@ type author struct {
 	// stage and at are the Task.Stage and Task.At of the last call.
 	stage int
 	at    time.Duration
+
+	// unreserved makes gangs run without a placement group.
+	unreserved bool
 }
 
 // DrawWorkload makes the workload of a seed. It has some of the allowed traits.
-func DrawWorkload(seed uint64, allowed Trait) *Workload {
-	a := &author{
-		Workload: &Workload{Seed: seed, Program: &Program{}},
-		rng:      rand.New(rand.NewPCG(seed, 0x776f726b)), wrappers: map[need]int{},
-	}
+func DrawWorkload(seed uint64, allowed Trait) *Workload { return (&author{}).draw(seed, allowed) }
+
+func (a *author) draw(seed uint64, allowed Trait) *Workload {
+	a.Workload, a.wrappers = &Workload{Seed: seed, Program: &Program{}}, map[need]int{}
+	a.rng = rand.New(rand.NewPCG(seed, 0x776f726b))
 	for t := Trait(1); t&lastingFailures == 0; t <<= 1 {
 		if a.oneIn(4) || t == Data && a.oneIn(2) {
 			a.Traits |= t & allowed
@@ -58,7 +61,7 @@ func DrawWorkload(seed uint64, allowed Trait) *Workload {
 	a.drawCluster()
 	for range a.between(1, 2) {
 		a.drawStage()
-		a.stage, a.at = a.stage+1, 0
+		a.nextStage()
 	}
 	a.drawLastingFailures(allowed)
 	return a.Workload
@@ -118,6 +121,8 @@ func (a *author) drawCluster() {
 		}
 	}
 }
+
+func (a *author) nextStage() { a.stage, a.at = a.stage+1, 0 }
 
 // drawStage submits up to three pipelines, one after the other.
 func (a *author) drawStage() {
@@ -206,16 +211,54 @@ func (a *author) nested() {
 	}
 }
 
-// gang submits ranks that each read a load of their own, and fit the cluster only all together.
+// gang submits ranks that each read a load of their own, and keep their CPUs until all of them have started. No
+// scheduler can see that they wait for each other, so they need a placement group.
 func (a *author) gang() {
-	load, rank := a.function(), a.functionWith(oneCPU)
-	if load.need == twoCPUs { // The last load has only one.
-		load = a.functionWith(oneCPU)
+	switch {
+	case a.unreserved:
+		load, rank := a.function(), a.functionWith(oneCPU)
+		if load.need == twoCPUs { // The last load has only one.
+			load = a.functionWith(oneCPU)
+		}
+		a.ranks(a.gangSize(), load, rank)
+	case !a.has(SickPeer): // A bundle would stay at the sick peer.
+		a.gangInGroup()
 	}
-	m := &Meeting{Size: a.between(max(2, a.steadyCPUs/2), a.steadyCPUs)}
-	for range m.Size {
+}
+
+// gangInGroup gives a gang a stage of its own, in which the reservation costs a plain queue nothing. The loads run in
+// the group too, since it may have every CPU.
+func (a *author) gangInGroup() {
+	a.nextStage()
+	size := a.gangSize()
+	bundles := slices.Repeat([]model.Bundle{{CPU: model.Unit}}, size)
+	group := 1 + a.request(&model.Request{Op: model.OpCreateGroup, Group: &model.GroupOptions{Bundles: bundles}})
+
+	outside := a.wrappers
+	a.wrappers = map[need]int{}
+	load, rank := a.functionWith(oneCPU), a.functionWith(oneCPU)
+	a.Program.Classes[load.class].Group, a.Program.Classes[rank.class].Group = group, group
+	a.wrappers = outside
+	a.ranks(size, load, rank)
+
+	a.nextStage()
+	remove := a.request(&model.Request{Op: model.OpRemoveGroup})
+	a.Program.Tasks[remove].Removes = group
+}
+
+func (a *author) gangSize() int { return a.between(max(2, a.steadyCPUs/2), a.steadyCPUs) }
+
+func (a *author) ranks(n int, load, rank *function) {
+	m := &Meeting{Size: n}
+	for range n {
 		a.Program.Tasks[a.call(rank, a.call(load))].Meets = m
 	}
+}
+
+// request adds a call that the owner serves itself.
+func (a *author) request(r *model.Request) int {
+	a.Program.Classes = append(a.Program.Classes, Class{Options: model.Options{Request: r}})
+	return a.add(Task{Class: len(a.Program.Classes) - 1})
 }
 
 func (a *author) rendezvous() {

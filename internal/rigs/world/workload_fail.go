@@ -36,6 +36,7 @@ func (a *author) drawLastingFailures(allowed Trait) {
 	}
 	for class := range a.Program.Classes {
 		switch {
+		case a.Program.Classes[class].Options.Request != nil:
 		case a.has(DefaultRetries|BadInputs) && !a.isNeededForMeeting(class):
 			a.limitRetries(class)
 		case a.has(SickPeer) && a.hasTaskAbove(longTask):

@@ -169,20 +169,22 @@ func TestNeverMuchWorseThanAPlainQueue(t *testing.T) {
 // Each of these workloads once broke a bound.
 func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 	const earlierTraits = AllTraits &^ lastingFailures
+	// These were found when gangs had no placement group.
+	unreserved := func(seed uint64, allowed Trait) *Workload { return (&author{unreserved: true}).draw(seed, allowed) }
 	for name, wl := range map[string]*Workload{
-		"a barrier's last load is killed for memory":   DrawWorkload(49, earlierTraits),
-		"a paused peer's earlier tasks succeed":        DrawWorkload(1974, earlierTraits),
-		"a prefetch is slower than the owner guesses":  DrawWorkload(3934, earlierTraits),
-		"one short transfer makes a link look slow":    DrawWorkload(477, AllTraits),
-		"a call is killed at the only healthy peer":    DrawWorkload(2117, AllTraits),
-		"a sick peer is paused for only one function":  DrawWorkload(3812, AllTraits),
-		"a retry has large inputs":                     DrawWorkload(1798892000436, AllTraits),
-		"a barrier's last rank is ready late":          DrawWorkload(1798890002989, AllTraits),
-		"a peer has none of the recalled tasks":        DrawWorkload(1798891000405, AllTraits),
-		"retries take turns beside a suspect peer":     DrawWorkload(1798921842840, AllTraits),
-		"a call with many retries fails ten times":     DrawWorkload(1798891000548, AllTraits),
-		"the only healthy peer's last call has failed": DrawWorkload(1799080004086, AllTraits),
-		"that peer has failed a few calls in a row":    DrawWorkload(1799080001542, AllTraits),
+		"a barrier's last load is killed for memory":   unreserved(49, earlierTraits),
+		"a paused peer's earlier tasks succeed":        unreserved(1974, earlierTraits),
+		"a prefetch is slower than the owner guesses":  unreserved(3934, earlierTraits),
+		"one short transfer makes a link look slow":    unreserved(477, AllTraits),
+		"a call is killed at the only healthy peer":    unreserved(2117, AllTraits),
+		"a sick peer is paused for only one function":  unreserved(3812, AllTraits),
+		"a retry has large inputs":                     unreserved(1798892000436, AllTraits),
+		"a barrier's last rank is ready late":          unreserved(1798890002989, AllTraits),
+		"a peer has none of the recalled tasks":        unreserved(1798891000405, AllTraits),
+		"retries take turns beside a suspect peer":     unreserved(1798921842840, AllTraits),
+		"a call with many retries fails ten times":     unreserved(1798891000548, AllTraits),
+		"the only healthy peer's last call has failed": unreserved(1799080004086, AllTraits),
+		"that peer has failed a few calls in a row":    unreserved(1799080001542, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)
