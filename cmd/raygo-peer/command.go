@@ -33,10 +33,7 @@ file of --config (num-cpus). Flags override variables, which override the file.
 
 With OTEL_EXPORTER_OTLP_ENDPOINT the peer reports tasks as OpenTelemetry spans.`
 
-const helpExamples = `  # a peer for this user, until Ctrl-C
-  raygo-peer
-
-  # two CPUs, 2 GiB of objects, and a custom resource that tasks can ask for
+const helpExamples = `  # two CPUs, 2 GiB of objects, and a custom resource that tasks can ask for
   raygo-peer --num-cpus 2 --object-store-memory 2GiB --resources licence=1
 
   # the same from a file
@@ -44,15 +41,7 @@ const helpExamples = `  # a peer for this user, until Ctrl-C
   raygo-peer --config peer.yaml
 
   # a second peer on this machine, with a directory and a socket of its own
-  raygo-peer --data-dir /tmp/two --socket /tmp/two.sock --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3…
-
-  # a cluster of several machines: the first, and each of the others
-  raygo cluster create ~/cluster.key
-  raygo-peer --cluster-key ~/cluster.key --listen /ip4/0.0.0.0/tcp/4001
-  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # from 'raygo cluster token --mine' on the first
-
-  # check this machine's setup
-  raygo-peer doctor`
+  raygo-peer --data-dir /tmp/two --socket /tmp/two.sock --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3…`
 
 // newCommand returns the root command. started reports whether its flags and arguments were
 // accepted.

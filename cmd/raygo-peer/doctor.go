@@ -27,8 +27,7 @@ func newDoctor() *cobra.Command {
 		Short: "Check this machine's setup, and say how to fix what is missing",
 		Long: `Check this machine's cores, GPUs, shared memory, control groups, Landlock, user
 namespaces, ports and clock, and print which isolation tier tasks get. If a peer
-runs here, also check whether other machines can reach it. Each problem comes with
-advice on how to fix it.
+runs here, also check whether other machines can reach it.
 
 It reads the peer's variables and config file as the peer does. A mistake in them
 is an error, with exit code 2.`,

@@ -96,7 +96,7 @@ func (s *settings) flags(fs *pflag.FlagSet) {
 	fs.BoolVar(&n.NoLineage, "no-lineage", false,
 		"disable reconstruction of lost objects for jobs started here, so that arguments of finished tasks are freed")
 	fs.Var(oneOf{&n.Publish, []string{node.PublishOnNeed, node.PublishAlways, node.PublishAtRandom}}, "publish",
-		"when a job's owner hears of the calls and puts of tasks here; always switches direct calls off "+
+		"when the calls and puts of tasks here are reported to the job's owner; always disables direct calls "+
 			"(default on-need)")
 	fs.IntVar(&n.MaxTasks, "max-tasks", n.MaxTasks,
 		"maximum number of unfinished tasks; a job's calls block when it has used three quarters")

@@ -46,11 +46,9 @@ const helpExamples = `  raygo demo                        # see it work, with no
   raygo dashboard                   # in a browser: what runs where, what waits, what failed
   raygo status
   raygo list tasks --filter state=FAILED --detail
-  raygo summary tasks
   raygo explain                     # why your latest job failed, and where its time went
   raygo explain TASK                # why it is where it is, or why it waits
-  raygo logs JOB -f
-  raygo timeline -o trace.json      # for chrome://tracing or ui.perfetto.dev`
+  raygo logs JOB -f`
 
 // newCommand returns the root command. started reports whether its flags and arguments were
 // accepted.

@@ -119,7 +119,40 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// documented holds docs/reference/metrics.md against the metrics.
+// diagnostic matches the metrics of mechanisms that an operator cannot influence.
+var diagnostic = regexp.MustCompile(`^raygo_(dht_|topic_|survey|rumours|job_accounts|held_|late_notices|routes|` +
+	`private_records|probe_|placement_transfers|equal_argument_|object_(checked|connections)|debugger_|` +
+	`link_(dials|frames|inline)|links_(opened|woken)|member_deny_list_epoch|members_known|job_archives)`)
+
+// tables is the generated part of the page: a table for each type, and then the names of the diagnostic metrics.
+func tables(all map[string]*family) string {
+	rows := map[string]string{}
+	var diagnostics string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		f := all[name]
+		if !strings.HasPrefix(name, "raygo_") {
+			continue
+		}
+		delete(f.labels, "le")
+		if len(f.labels) > 0 {
+			name += "{" + strings.Join(slices.Sorted(maps.Keys(f.labels)), ",") + "}"
+		}
+		if diagnostic.MatchString(name) {
+			diagnostics += "`" + name + "`,\n"
+		} else {
+			rows[f.kind] += fmt.Sprintf("| `%s` | %s |\n", name, f.help)
+		}
+	}
+	var b strings.Builder
+	for _, kind := range []string{"Gauge", "Counter", "Histogram"} {
+		fmt.Fprintf(&b, "## %ss\n\n| Metric | Meaning |\n|---|---|\n%s\n", kind, rows[strings.ToLower(kind)])
+	}
+	fmt.Fprintf(&b, "## Diagnostics\n\nThese measure raygo's internals, for its developers and for bug reports:\n%s.\n",
+		strings.TrimSuffix(diagnostics, ",\n"))
+	return b.String()
+}
+
+// documented checks docs/reference/metrics.md against the metrics.
 func documented(t *testing.T, all map[string]*family) {
 	t.Helper()
 	const path = "../../../docs/reference/metrics.md"
@@ -127,23 +160,13 @@ func documented(t *testing.T, all map[string]*family) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	head, _, _ := strings.Cut(string(old), "| metric |")
-	b := new(strings.Builder)
-	fmt.Fprintf(b, "%s| metric | type | labels | |\n|---|---|---|---|\n", head)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		f := all[name]
-		if !strings.HasPrefix(name, "raygo_") {
-			continue
-		}
-		delete(f.labels, "le")
-		labels := strings.Join(slices.Sorted(maps.Keys(f.labels)), ", ")
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", name, f.kind, labels, f.help)
-	}
+	head, _, _ := strings.Cut(string(old), "## Gauges")
+	page := head + tables(all)
 	if *update {
-		if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if b.String() != string(old) {
+	} else if page != string(old) {
 		t.Errorf("%s is out of date: go test -tags slow ./internal/rigs/peertest -run TestMetrics -update writes it",
 			path)
 	}

@@ -24,11 +24,9 @@ without raygo, such as an echo over a bare socket. Compare the ratios, because
 absolute figures depend on what else the machine is doing.
 
 --peers N measures work between N peers over loopback instead: calls, transfers,
-broadcasts and joining. The baselines then use a bare libp2p stream, or for data
-a plain TLS socket, between two processes. In JSON, the baseline is called "floor".`,
-		Example: "  raygo bench\n  raygo bench --peers 8\n  raygo bench --only 'tasks|put' --runs 15\n" +
-			"  raygo bench --format json > before.json",
-		Args: cobra.NoArgs,
+broadcasts and joining. In JSON, the baseline is called "floor".`,
+		Example: `  raygo bench --only 'tasks|put' --runs 15`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.Runs < 0 {
 				return cli.Usagef("--runs %d: must be at least 1", o.Runs)

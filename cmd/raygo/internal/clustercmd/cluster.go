@@ -24,10 +24,7 @@ func New(s *cli.Flags) *cobra.Command {
   raygo cluster create                              # on the first machine
   raygo-peer --cluster-key FILE --listen /ip4/0.0.0.0/tcp/4001
   raygo cluster token --mine > token                # there; or an invite for each machine
-  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others
-
-You can then keep the key offline. It is needed again to renew the members'
-certificates, which last 90 days.`,
+  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001   # on all others`,
 		RunE: cli.SubcommandNeeded,
 	}
 	cmd.AddCommand(newClusterCreate(s), newClusterToken(s), newClusterInvite(s), newClusterMembers(s),
@@ -99,8 +96,7 @@ Roles: a peer runs tasks. A client runs programs on the cluster and offers no
 resources. The role read has read-only access.
 
 A job belongs to the machine that submitted it. Others see it in lists, but cannot
-read its values or output, cancel it or attach to it. Machines invited with the
-same --user share their jobs, and those invited with --mine share this machine's.`,
+read its values or output, cancel it or attach to it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch role {

@@ -37,8 +37,6 @@ Draining another machine's peer needs the cluster's key.
 
 On the machine that ran 'raygo up --ssh', HOST may also be a name given to
 --ssh. The autoscaler starts no peer on a drained host until you --undo.`,
-		Example: `  raygo drain gpu3 --timeout 2h
-  raygo drain gpu3 --undo`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("timeout") && (request.Timeout <= 0 || request.Undo) {

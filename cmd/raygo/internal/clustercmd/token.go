@@ -44,14 +44,10 @@ needs no running peer.
 The token contains the addresses of a few running peers, or the addresses given to
 --bootstrap. If it contains none, start new peers with --bootstrap or --mdns.
 
-For your own machines pass --mine. You can then read, fetch, cancel and attach to
-your jobs from any of them, even when this one is gone.
-
 A token is a secret: treat it like a password, and hand it to peers by --join-file
 or $RAYGO_JOIN. 'raygo cluster revoke' takes its ID, which is printed on stderr.`,
-		Example: `  raygo cluster token --mine --ttl 30d > token
-  raygo-peer --join-file token --listen /ip4/0.0.0.0/tcp/4001    # on each machine`,
-		Args: cobra.NoArgs,
+		Example: `  raygo cluster token --mine --ttl 30d > token`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, err := member.ParseRole(q.role); err != nil {
 				return cli.Usagef("--%w", err)

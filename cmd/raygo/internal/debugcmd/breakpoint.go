@@ -30,10 +30,8 @@ func newBreakpoint(s *cli.Flags) *cobra.Command {
 peer. If several tasks are waiting, you debug them one after another, oldest first.
 Ctrl-D or Ctrl-C detaches and leaves the task paused, so you can attach again later.
 
-You need access to a task's job to debug it. Without an address, the private peers of
-your programs are asked too.`,
-		Example: "  raygo debug\n  raygo debug --list\n  raygo debug 4f1b…",
-		Args:    cobra.MaximumNArgs(1),
+You need access to a task's job to debug it.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			peers, dialErr := dialAll(cmd, s)
 			defer peers.close()

@@ -27,12 +27,7 @@ func newDebugReplay() *cobra.Command {
 		Use:   "replay FILE",
 		Short: "Replay a scheduler's recording and print its decisions",
 		Long: `Replay a file written by 'raygo-peer --record FILE', and print each event with the
-scheduler's decisions under it. This needs no peer and runs no task. Copy the
-output into sched/testdata to make it a test.
-
---task prints only the lines about one task, with the bids of all peers for it.`,
-		Example: "  raygo-peer --record /tmp/peer.txt\n  raygo debug replay /tmp/peer.txt | less\n" +
-			"  raygo debug replay /tmp/peer.txt --task 4f1b…",
+scheduler's decisions under it. This needs no peer and runs no task.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])

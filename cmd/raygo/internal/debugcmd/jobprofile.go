@@ -38,9 +38,8 @@ func JobProfile(s *cli.Flags) *cobra.Command {
 functions that used the most CPU. For a task or an actor, sample only its process.
 The default is your latest job.
 
-Go programs need no preparation. Python programs need py-spy in their environment.
-With --output the whole profile is written too, for 'go tool pprof' or speedscope.`,
-		Example: "  raygo profile 4f1b…\n  raygo profile 4f1b… -o cpu.pprof && go tool pprof -http : cpu.pprof",
+Go programs need no preparation. Python programs need py-spy in their environment.`,
+		Example: `  raygo profile -o cpu.pprof && go tool pprof -http : cpu.pprof`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if seconds < 1 || seconds > ipc.MaxProfileSeconds {

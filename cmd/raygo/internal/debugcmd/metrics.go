@@ -28,11 +28,9 @@ func Metrics(s *cli.Flags) *cobra.Command {
 		Long: `Print the metrics of this machine's peer in the Prometheus text format.
 
 The peer serves them on its HTTP port (raygo-peer --http), which needs a token.
---access prints the address and a scrape configuration for a local Prometheus.
 The user that runs Prometheus must be able to read the token file, or a copy.`,
-		Example: `  raygo metrics | grep raygo_tasks
-  raygo metrics --access >> prometheus.yml`,
-		Args: cobra.NoArgs,
+		Example: `  raygo metrics --access >> prometheus.yml`,
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := s.Dial(cmd)
 			if err != nil {

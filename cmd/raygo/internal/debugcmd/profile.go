@@ -26,8 +26,7 @@ func newProfile(s *cli.Flags) *cobra.Command {
 NAME is cpu (the default), heap, allocs, goroutine, mutex, block or threadcreate. It
 comes from the peer's HTTP port (raygo-peer --http). With the token, other programs
 can fetch the same profiles at /debug/pprof/.`,
-		Example: `  raygo debug profile --seconds 30 -o cpu.pprof && go tool pprof -http : cpu.pprof`,
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			name := "cpu"
 			if len(args) > 0 {

@@ -21,8 +21,7 @@ the same arguments, and print its result or failure. Nothing changes at the peer
 The process gets the driver's command line and this shell's environment, so you can
 set GODEBUG, for example. It also gets standard input, so breakpoint() opens pdb here.
 The task cannot submit other tasks. The peer that ran it must still be running.`,
-		Example: "  raygo list tasks --filter state=FAILED\n  raygo replay 4f1b…",
-		Args:    cobra.ExactArgs(1),
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := s.DialHistory(cmd, args)
 			if err != nil {

@@ -29,11 +29,8 @@ func Stack(s *cli.Flags) *cobra.Command {
 		Long: `Print the stack of each running Go and Python task, oldest first, with the threads
 and goroutines that it started. Tasks keep running. It also works for a task in an
 endless loop or in native code. An actor, given by ID or by name, has one stack for all
-its calls. Idle actors come last.
-
-Without an address, the private peers of your programs are asked too.`,
-		Example: "  raygo stack\n  raygo stack 4f1b…",
-		Args:    cobra.MaximumNArgs(1),
+its calls. Idle actors come last.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			peers, err := dialAll(cmd, s)
 			if err != nil {

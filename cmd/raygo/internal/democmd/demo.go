@@ -26,14 +26,12 @@ func New(s *cli.Flags) *cobra.Command {
 		Use:   "demo [FOLDER]",
 		Short: "See it work: index the identifiers of Go's own source, or of a folder, on several peers",
 		Long: `Index the identifiers of Go's own source tree, or of the text files in FOLDER, as
-a map-reduce. Files become objects, one task counts each batch, more tasks merge
-the counts in a tree, and a generator streams the result.
+a map-reduce.
 
 The demo starts several peers on this machine, each with a share of the CPUs, and
 removes them at the end. If --address, $RAYGO_ADDRESS or the default socket leads
 to a peer, it uses that cluster instead, unless you pass --peers.`,
-		Example: "  raygo demo\n  raygo demo --peers 5\n  raygo demo ~/src/mine --top 25",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if top < 1 {
 				return cli.Usagef("--top %d: must be at least 1", top)

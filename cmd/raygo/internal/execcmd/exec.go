@@ -63,8 +63,7 @@ are replaced or removed only with --overwrite. If the peers share your file syst
 --workdir . runs commands in place.
 
 Output is printed when a command ends, in the order of the inputs. The exit code is
-0 if all succeeded, else 1. A failed command runs again --retries times. A command
-whose peer dies always runs again elsewhere.`
+0 if all succeeded, else 1. A command whose peer dies always runs again elsewhere.`
 
 const execExamples = `  raygo exec -- gzip -c {} ::: *.log > all.gz
   raygo exec --joblog done.tsv --resume -- gzip -k {} ::: *.log

@@ -29,10 +29,9 @@ or MemoizeVersion in Go: at all peers, and on this machine, where private peers 
 them. Only your own results are shown.
 
 --clear deletes the listed results, so their calls run again. It fails if a peer does
-not answer, because that peer still has its results. Machines that have left the cluster,
-such as those that the autoscaler has released, keep theirs too. To be sure that calls
-run again, change the version.`,
-		Example: "  raygo cache\n  raygo cache embed --clear\n  raygo cache --clear",
+not answer. Machines that have left the cluster keep their results, so to be sure that
+calls run again, change the version.`,
+		Example: `  raygo cache embed --clear`,
 		RunE: func(cmd *cobra.Command, functions []string) error {
 			report, err := cacheReport(cmd, s, functions, remove)
 			if err != nil {

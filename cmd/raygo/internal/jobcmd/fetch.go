@@ -52,7 +52,7 @@ relative to those folders; the default is all. The default JOB is your latest.
 If peers wrote different files under one name, the newest keeps the name, and the others
 are saved as NAME.from-PEER. A local file that differs is replaced only with --overwrite.
 If files are unreachable or may be cut short, the exit code is 1 after copying.`,
-		Example: "  raygo fetch 4f1b…\n  raygo fetch 4f1b… -o results model.pt 'plots/*.png'",
+		Example: `  raygo fetch 4f1b… -o results model.pt 'plots/*.png'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				c, job, err := s.DialJob(cmd, nil)

@@ -164,9 +164,9 @@ func Files(s *cli.Flags) *cobra.Command {
 where private peers leave them. 'raygo fetch JOB --list' names the files themselves.
 
 A folder stays until you remove it, unless its peer has a time in --keep-files. None is
-deleted to free space. --remove deletes the listed folders now, unless they are in use.
-It takes no job's name.`,
-		Example: "  raygo files\n  raygo files 4f1b… --remove\n  raygo files --older-than 168h --remove",
+deleted to free space. --remove skips folders that are in use, and needs a job's ID,
+not its name.`,
+		Example: `  raygo files --older-than 168h --remove`,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if l.remove && len(args) == 0 && !cmd.Flags().Changed("older-than") {

@@ -33,8 +33,7 @@ Give IDs in full. Without an argument, the command only lists the jobs that are
 waiting on this peer, and their missing peers.
 
 Make sure that the peers are not still running behind a network partition, or a job
-could get two owners. A peer that does return rejoins the cluster. 'raygo up' does
-all this automatically when its provider reports that a machine has terminated.
+could get two owners. A peer that does return rejoins the cluster.
 
 If 'raygo status' shows two name registries, 'recover names --keep ID' chooses one,
 without declaring any peer lost. The other registry's keys are set aside. Its actors

@@ -63,8 +63,7 @@ the wait, not the job.
 The exit code is that of the program that 'raygo submit' ran. If there is none, it
 is 0 for a job that finished, 1 for one that failed, and 130 for one that was
 stopped. It is 124 if --timeout passes first.`,
-		Example: "  raygo wait 4f1b… && echo done\n  raygo wait 4f1b… --timeout 10m --format json",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout < 0 {
 				return cli.Usagef("--timeout %s: want a positive duration, or 0 for none", timeout)

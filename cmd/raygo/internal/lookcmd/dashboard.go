@@ -27,13 +27,10 @@ func Dashboard(s *cli.Flags) *cobra.Command {
 JOB it opens on that job.
 
 It is served on loopback. Its address contains a token made for this run.
-Use --address MULTIADDR for a remote cluster; the role read is enough. If the peer
-goes away, the dashboard waits for it.
+The role read is enough to see a remote cluster.
 `,
-		Example: `  raygo dashboard
-  raygo --address /ip4/10.0.0.1/tcp/4001/p2p/12D3… --join INVITE dashboard
-  raygo dashboard --no-browser --port 8080   # then, elsewhere: ssh -L 8080:127.0.0.1:8080 HOST`,
-		Args: cobra.MaximumNArgs(1),
+		Example: `  raygo dashboard --no-browser --port 8080   # then, elsewhere: ssh -L 8080:127.0.0.1:8080 HOST`,
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if port < 0 || port > 65535 {
 				return cli.Usagef("--port %d is not between 0 and 65535", port)

@@ -25,18 +25,13 @@ func Explain(s *cli.Flags) *cobra.Command {
 host, the traceback, and how many tasks failed because of it. Attempts that were
 retried, and tasks that were cancelled, do not count.
 
-Unless that job has failed, also say where its time went: in the queue, starting
-workers, fetching inputs, on spilled data, running, or with CPUs idle. Name the
-largest cause, the function or host behind it, and what to try.
+Unless that job has failed, also say where its time went, and what to try.
 
-Say why a task is where it is, or why it waits. The output has a line for each
-attempt. If several peers bid for the task, a table shows how long each was
-expected to need.
+For a task, say why each attempt ran where it did, or why it waits.
 
 For an actor, by ID or by name, also say why it waits, restarts or has died.
 For a placement group, show where its bundles are, or why it waits for them.`,
-		Example: "  raygo explain\n  raygo list tasks --filter state=PENDING_NODE_ASSIGNMENT\n  raygo explain 4f1b…",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, text, err := s.DialJob(cmd, args)
 			if err != nil {

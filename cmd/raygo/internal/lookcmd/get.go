@@ -20,8 +20,7 @@ func Get(s *cli.Flags) *cobra.Command {
 		Short: "Show everything about one task, actor, placement group, object, node or job",
 		Long: "Show everything about one task (each of its attempts), actor, placement group, object,\n" +
 			"node or job. A unique prefix of an ID is enough.",
-		Example: "  raygo get task 4f1b…\n  raygo get job 4f1b… --format json",
-		RunE:    cli.SubcommandNeeded,
+		RunE: cli.SubcommandNeeded,
 	}
 	cmd.AddCommand(
 		getOne(s, "task", ipc.QueryTask, taskFields, ids.Tasks),

@@ -29,10 +29,7 @@ func List(s *cli.Flags) *cobra.Command {
 		Use:   "list tasks|actors|placement-groups|objects|nodes|workers|jobs",
 		Short: "List tasks, actors, placement groups, objects, nodes, workers or jobs",
 		Example: `  raygo list tasks --filter state=RUNNING --filter 'func_name!=main.square'
-  raygo list tasks --sort duration --limit 10
-  raygo list objects --detail --limit 1000
-  raygo list workers --filter state=DEAD --detail
-  raygo list jobs --format json`,
+  raygo list workers --filter state=DEAD --detail`,
 		RunE: cli.SubcommandNeeded,
 	}
 	fs := cmd.PersistentFlags()

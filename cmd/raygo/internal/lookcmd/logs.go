@@ -30,9 +30,8 @@ job. The output of an actor is that of its constructor and all calls, across res
 
 The lines of an actor or a job are ordered by time, to a tenth of a second. Each names
 the function, process and peer that wrote it. Lines from before a peer's last restart
-come first, without the function. -f prints new lines as they are written.`,
-		Example: "  raygo logs 4f1b… -f\n  raygo logs 4f1b… --raw | grep total",
-		Args:    cobra.MaximumNArgs(1),
+come first, without the function.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, text, err := s.DialJob(cmd, args)
 			if err != nil {

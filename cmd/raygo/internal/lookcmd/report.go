@@ -28,8 +28,7 @@ no values.
 
 Each section is limited to a few megabytes. The command and the file say what was
 left out.`,
-		Example: "  raygo report -o run.html\n  raygo report 3f2a -o - | gzip > run.html.gz",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if path == "" {
 				return cli.Usagef("-o FILE is missing: where to write the report; - is standard output")

@@ -26,8 +26,7 @@ func Timeline(s *cli.Flags) *cobra.Command {
 default your latest. The output is always JSON, whatever --format says.
 Open it in chrome://tracing or https://ui.perfetto.dev. Peers that do not answer
 are named on stderr, and under the trace's key "peers".`,
-		Example: "  raygo timeline -o trace.json",
-		Args:    cobra.MaximumNArgs(1),
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, args, err := dialTimeline(cmd, s, args, ofAll)
 			if err != nil {

@@ -25,11 +25,9 @@ func Top(s *cli.Flags) *cobra.Command {
 		Use:   "top [JOB]",
 		Short: "Show what peers and functions do, live",
 		Long: `Show what peers and functions do, live, until q or Ctrl-C. With a JOB, count only
-its tasks. Without a terminal, or with --format json or yaml, print one frame;
---frames sets another number.`,
-		Example: "  raygo top\n  raygo top --interval 500ms\n  raygo top --frames 60 --interval 1s --format json > " +
-			"minute.json",
-		Args: cobra.MaximumNArgs(1),
+its tasks. Without a terminal, or with --format json or yaml, print one frame.`,
+		Example: `  raygo top --frames 60 --interval 1s --format json > minute.json`,
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.Interval < top.LeastInterval:

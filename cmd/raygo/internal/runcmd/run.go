@@ -31,11 +31,6 @@ func Run(s *cli.Flags) *cobra.Command {
 output are yours, signals reach it, and its exit code is raygo's. If no peer runs,
 raygo starts one for the program and removes it afterwards.
 
---dashboard serves the dashboard while the program runs. On a terminal the dashboard
-stays until Ctrl-C, so you can also inspect a program that fails at once.
-
---address MULTIADDR runs the job on the cluster of a remote peer.
-
 Under srun, the nodes of the step become one cluster and the program runs once.
 
 The program is built for this platform and for the platforms of all other peers.
@@ -46,10 +41,7 @@ for another platform, name its C compiler in a variable such as $CC_FOR_linux_ar
 A file that ends in .py is run by the python3 on PATH, which needs the package
 raygo. The script may say "import ray".`,
 		Example: `  raygo run ./cmd/mine --input data.csv
-  raygo run train.py --epochs 3
-  raygo run github.com/raygo/raygo/sdk/examples/mapreduce
-  raygo --address unix:///tmp/other.sock run .
-  raygo run --address /ip4/10.0.0.1/tcp/4001/p2p/12D3… --platform linux/arm64 .`,
+  raygo run train.py --epochs 3`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			named, err := parsePlatforms(platforms)

@@ -50,10 +50,8 @@ func Submit(s *cli.Flags) *cobra.Command {
 		Use:   "submit [flags] PACKAGE|SCRIPT.py|-- COMMAND [ARGUMENT]...",
 		Short: "Run a program on the cluster, without this machine, and print its job's ID",
 		Long: `Run a Python script, a Go program or any command on the cluster, and print the ID
-of its job. It runs on this machine only if there can be no other, with a warning.
-'raygo logs JOB -f' shows what the program prints, 'raygo wait JOB' ends with its
-exit code, 'raygo fetch JOB' brings the files that it wrote, and 'raygo cancel JOB'
-stops it.
+of its job. Follow it with 'raygo logs -f', 'raygo wait' and 'raygo fetch'.
+It runs on this machine only if no other can run it, with a warning.
 
 A script runs in a copy of its folder, and may say "import ray". A command takes
 the current directory along. So does a Go program, which is built as by 'raygo run'.

@@ -22,7 +22,6 @@ func Vet() *cobra.Command {
 works but wastes the cluster: Get inside the loop that submits, Get of refs one by
 one in submission order, and goroutines that outlive their task. It also reports
 the parts of values that cannot be sent: channels, functions and handles.`,
-		Example: "  raygo vet ./...",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				args = []string{"."}
