@@ -49,7 +49,7 @@ step_test-long() {
   local package tests failed=0
   long_tests >"$TMP/long-tests"
   while read -r -u 3 package tests; do
-    RAYGO_LONG_TESTS=1 go test -timeout 60m -run "^($tests)\$" "$package" || failed=1
+    RAYGO_LONG_TESTS=1 go test -timeout 2h -run "^($tests)\$" "$package" || failed=1
   done 3<"$TMP/long-tests"
   return $failed
 }

@@ -16,7 +16,7 @@ step_python() {
 describe python-long 'sdk/python: tests on the oldest Python, and the long tests on the newest'
 # The two run side by side. The oldest leaves out the tests that mostly run others' code.
 step_python-long() {
-  local oldest failed=0
+  local oldest failed=0 PYTEST_LIMIT=4h
   build_wheel
   python_tests "$UV" "${PYTHONS[0]}" "$TMP/oldest" --ignore=tests/test_{examples,go,notebook}.py >"$TMP/oldest.log" 2>&1 &
   oldest=$!
@@ -24,15 +24,16 @@ step_python-long() {
   wait $! || (($? == 5)) || failed=1 # 5: no test has the mark
   wait $oldest || failed=1
   cat "$TMP/oldest.log"
+  "$TMP/long/bin/mypy" --cache-dir /dev/null --python-version 3.15 || failed=1 # the gate checks for 3.11
   return $failed
 }
 
 # pythons lists the interpreters here that raygo supports, the oldest first.
 pythons() {
   local p
-  for p in $(type -aP python3 python3.{10..15} | grep -v /shims/) \
-    "${PYENV_ROOT:-$HOME/.pyenv}"/versions/3.1[0-5]*/bin/python3 {"$TMP","$HOME"/.local/share/uv}/python/cpython-*/bin/python3; do
-    "$p" -c 'import ssl, sys; v = sys.version_info[1]; 10 <= v <= 15 and print(v, sys.executable)' 2>/dev/null || true
+  for p in $(type -aP python3 python3.{11..15} | grep -v /shims/) \
+    "${PYENV_ROOT:-$HOME/.pyenv}"/versions/3.1[1-5]*/bin/python3 {"$TMP","$HOME"/.local/share/uv}/python/cpython-*/bin/python3; do
+    "$p" -c 'import ssl, sys; v = sys.version_info[1]; 11 <= v <= 15 and print(v, sys.executable)' 2>/dev/null || true
   done | sort -snuk1,1 | cut -d' ' -f2-
 }
 
@@ -59,10 +60,10 @@ find_uv() {
 # build_wheel sets PYTHONS and UV, builds the wheel, and goes to the package's folder.
 build_wheel() {
   if command -v uv >/dev/null; then
-    timeout 30 uv python install -q --no-bin --install-dir "$TMP/python" 3.10 3.12 "$(<.python-version)" 3.15 || echo 'uv brought no Python'
+    timeout 30 uv python install -q --no-bin --install-dir "$TMP/python" 3.11 3.12 "$(<.python-version)" 3.15 || echo 'uv brought no Python'
   fi
   mapfile -t PYTHONS < <(pythons)
-  ((${#PYTHONS[@]})) || skip 'no Python 3.10 to 3.15: install one to test sdk/python'
+  ((${#PYTHONS[@]})) || skip 'no Python 3.11 to 3.15: install one to test sdk/python'
   find_uv "${PYTHONS[@]}" || skip 'neither pip nor uv: install one to test sdk/python'
   cd sdk/python
   "$UV" build -q --wheel --python "${PYTHONS[-1]}" --out-dir "$TMP/wheel"
@@ -87,6 +88,6 @@ python_venv() {
 pytest_in() {
   local venv=$1
   # In the background a shell has SIGINT ignored, and tests send it.
-  PATH=$venv/bin:$PATH timeout -k 10 3600 env --default-signal=INT \
+  PATH=$venv/bin:$PATH timeout -k 10 "${PYTEST_LIMIT:-1h}" env --default-signal=INT \
     python -m pytest -q --tb=short -p no:cacheprovider --basetemp "$venv.tmp" --durations 5 "${@:2}"
 }

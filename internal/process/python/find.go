@@ -34,7 +34,8 @@ func (in *Interpreter) ofSystem() bool {
 	return slices.Contains([]string{"/", "/usr", "/usr/local"}, prefix(in.Path))
 }
 
-// versioned matches the name of a Python's executable or library, from 3.10 on.
+// versioned matches the name of a Python's executable or library, from 3.10 on. The package needs
+// 3.11, but a stored job of an earlier release brings its own SDK, which may run on 3.10.
 var versioned = regexp.MustCompile(`^python(3\.[1-9][0-9]t?)$`)
 
 // Look tells from its files what an interpreter is. It does not start it: that would slow the
