@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,6 +123,12 @@ func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	job := s.JobID()
+	// Without its program the job could not go on, and each session would wait for minutes to leave it.
+	peertest.Eventually(t, "the program is on disk", func() bool {
+		var jobs ipc.Rows[ipc.JobRow]
+		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs}, &jobs)
+		return slices.ContainsFunc(jobs.Rows, func(r ipc.JobRow) bool { return r.JobID == job && r.CID != "" })
+	})
 	c.Peer(0).Kill()
 	c.Peer(0).Start()
 	ctx, _ = c.Peer(0).Session(t, raygo.Attach(job))
