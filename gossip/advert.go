@@ -45,11 +45,11 @@ type Advert struct {
 	Transient bool                      `cbor:"16,keyasint,omitempty"` // its machine may go away at any time
 	Grace     time.Duration             `cbor:"17,keyasint,omitempty"` // the grace period, if not the default
 	SetsGrace bool                      `cbor:"18,keyasint,omitempty"` // Grace is its own setting, not adopted
-	// Rests says that the peer lets its links rest, that is, go without a connection.
-	Rests bool `cbor:"24,keyasint,omitempty"`
+	// AllowsIdle says that the peer lets its links go idle, that is, go without a connection.
+	AllowsIdle bool `cbor:"24,keyasint,omitempty"`
 	// Renews says that the peer has the cluster's key, and renews the certificates of those that connect.
 	Renews bool `cbor:"20,keyasint,omitempty"`
-	// Client is set by a member that offers nothing. Its advert is passed on only if it lets its links rest.
+	// Client is set by a member that offers nothing. Its advert is passed on only if it lets its links go idle.
 	Client *Client `cbor:"21,keyasint,omitempty"`
 	// Host is the name of the peer's machine, for people.
 	Host string `cbor:"22,keyasint,omitempty"`
@@ -73,7 +73,7 @@ const MaxAnchors = 2
 
 // isForLinksOnly reports whether only those that have a link to the advert's peer need to know of it. Most clients are
 // commands that end within a second.
-func (a *Advert) isForLinksOnly() bool { return a.Client != nil && !a.Rests }
+func (a *Advert) isForLinksOnly() bool { return a.Client != nil && !a.AllowsIdle }
 
 // fields is Advert without its custom encoding methods.
 type fields Advert

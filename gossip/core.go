@@ -56,15 +56,15 @@ type LinkUp struct {
 type LinkDown struct {
 	Peer    string
 	Refused bool
-	// Resting is the peer's incarnation if the link was resting, and otherwise 0.
-	Resting uint64
-	// Rumoured says that the resting link was ended on the word of others. Nobody dials the peer, so it is not waited
+	// IdleIncarnation is the peer's incarnation if the link was idle, and otherwise 0.
+	IdleIncarnation uint64
+	// Rumoured says that the idle link was ended on the word of others. Nobody dials the peer, so it is not waited
 	// for.
 	Rumoured bool
 }
 
-// LinkRests says that a link has no connection, so that its peer is no longer watched.
-type LinkRests struct{ Peer string }
+// LinkIdle says that a link has no connection, so that its peer is no longer watched.
+type LinkIdle struct{ Peer string }
 
 // Frame is what came on a peer's control stream.
 type Frame struct {
@@ -106,7 +106,7 @@ type Tick struct {
 
 func (*LinkUp) event()     {}
 func (*LinkDown) event()   {}
-func (*LinkRests) event()  {}
+func (*LinkIdle) event()   {}
 func (*Frame) event()      {}
 func (*Heard) event()      {}
 func (*SelfAdvert) event() {}
@@ -162,7 +162,7 @@ type Accused struct {
 // Forgotten reports that a peer which never had a link is given up, because nobody has news of it.
 type Forgotten struct{ Peer string }
 
-// Quiet reports that nobody has had news of a resting link's peer for long, or that a neighbour has buried it.
+// Quiet reports that nobody has had news of an idle link's peer for long, or that a neighbour has buried it.
 // It is a hint to dial it.
 type Quiet struct{ Peer string }
 
@@ -191,9 +191,9 @@ type Core struct {
 	// links has the peers to which there is a link.
 	links map[string]bool
 
-	// resting has the peers whose link rests: it counts as up, but has no connection. They are not in links,
+	// idle has the peers whose link is idle: it counts as up, but has no connection. They are not in links,
 	// and the detector does not watch them.
-	resting map[string]bool
+	idle map[string]bool
 
 	// checks counts the Quiet effects in this period of compareEvery that a neighbour's burials have caused.
 	// It is at most maxChecks.
@@ -230,7 +230,7 @@ func New(cfg Config) *Core {
 	det.needs = cfg.Needs
 	return &Core{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x726f_756e_64)), view: NewView(cfg.Self, cfg.Verify),
-		det: det, links: map[string]bool{}, resting: map[string]bool{},
+		det: det, links: map[string]bool{}, idle: map[string]bool{},
 		own: Load{Peer: cfg.Self, Incarnation: cfg.Incarnation},
 	}
 }
@@ -260,9 +260,9 @@ func (c *Core) Step(now time.Time, ev Event) []Effect {
 		c.linkDown(now, e)
 		c.noteChange(now)
 		c.tickSoon(now)
-	case *LinkRests:
+	case *LinkIdle:
 		delete(c.links, e.Peer)
-		c.resting[e.Peer] = true
+		c.idle[e.Peer] = true
 		c.det.forget(e.Peer)
 		c.view.unwatched(e.Peer)
 	case *Frame:
@@ -325,10 +325,10 @@ func (c *Core) jitter(d time.Duration) time.Duration {
 // linkUp starts to watch a newly linked peer, and begins a comparison of adverts with it.
 func (c *Core) linkUp(now time.Time, e *LinkUp) {
 	c.links[e.Peer] = true
-	delete(c.resting, e.Peer)
-	// It was declared dead, but is alive after all. Where links rest, only its refutation tells the others.
+	delete(c.idle, e.Peer)
+	// It was declared dead, but is alive after all. Where links are idle, only its refutation tells the others.
 	buried, wasDead := c.view.unbury(e.Peer, e.Incarnation)
-	if wasDead && len(c.resting) > 0 {
+	if wasDead && len(c.idle) > 0 {
 		c.warn(buried)
 	}
 	c.det.Up(now, e.Peer, e.Incarnation)
@@ -341,9 +341,9 @@ func (c *Core) linkUp(now time.Time, e *LinkUp) {
 // linkDown gives the peer of an ended link a short time to come back, unless nobody dials it.
 func (c *Core) linkDown(now time.Time, e *LinkDown) {
 	delete(c.links, e.Peer)
-	delete(c.resting, e.Peer)
-	if e.Resting != 0 {
-		c.det.Up(now, e.Peer, e.Resting)
+	delete(c.idle, e.Peer)
+	if e.IdleIncarnation != 0 {
+		c.det.Up(now, e.Peer, e.IdleIncarnation)
 	}
 	c.det.Down(now, e.Peer, e.Refused)
 	if e.Rumoured {
@@ -381,7 +381,7 @@ func (c *Core) learn(a *Advert, from string) {
 // advance does what is due.
 func (c *Core) advance(now time.Time) {
 	if !now.Before(c.tickAt) {
-		c.det.due, c.det.resting = c.tickAt, len(c.resting)
+		c.det.due, c.det.idle = c.tickAt, len(c.idle)
 		ping, ask := c.det.tick(now)
 		for _, p := range ping {
 			c.send(p, &message{Kind: kindPing})
@@ -408,13 +408,13 @@ func (c *Core) advance(now time.Time) {
 }
 
 // checkQuiet acts on the peers that the detector does not watch, and of which there has long been
-// no news. One whose link rests is reported as Quiet. Any other is buried and reported as
+// no news. One whose link is idle is reported as Quiet. Any other is buried and reported as
 // Forgotten.
 func (c *Core) checkQuiet() {
 	// A digest is bounded, so news of each peer gets rarer as the cluster grows.
-	periods := maxQuietPeriods * (1 + len(c.resting)/maxDigestLoads)
+	periods := maxQuietPeriods * (1 + len(c.idle)/maxDigestLoads)
 	for _, p := range c.view.quiet(periods, c.det.watches) {
-		if c.resting[p] {
+		if c.idle[p] {
 			c.emit(&Quiet{Peer: p})
 			continue
 		}

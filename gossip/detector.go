@@ -92,8 +92,8 @@ type Detector struct {
 	peers map[string]*watched
 	// order has the keys of peers, sorted.
 	order []string
-	// resting counts the peers that are not watched, because their links rest.
-	resting int
+	// idle counts the peers that are not watched, because their links are idle.
+	idle int
 	// fullMesh says when the cluster is large.
 	fullMesh model.FullMesh
 	// next is the position in order at which the last round of pings stopped.
@@ -183,7 +183,7 @@ func (d *Detector) pingDue(now time.Time, w *watched) bool {
 }
 
 func (d *Detector) pingsSlowly() bool {
-	return d.fullMesh.ForMessages().IsLarge(len(d.order) + d.resting)
+	return d.fullMesh.ForMessages().IsLarge(len(d.order) + d.idle)
 }
 
 // isWaiting reports whether a timeout runs, apart from those that the pings of this moment have begun.
@@ -314,7 +314,7 @@ func (d *Detector) believeDead(peer string) {
 	}
 }
 
-// Unrefuted is the reason of a verdict that rests on a rumour.
+// Unrefuted is the reason of a verdict that depends on a rumour.
 const Unrefuted = "another peer has reported it dead, and it has not responded"
 
 // forget stops watching a peer.

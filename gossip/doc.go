@@ -18,7 +18,7 @@
 // Terms:
 //   - A link is the lasting relation between two peers, over which they gossip. A neighbour is a
 //     linked peer.
-//   - A link rests while it counts as up but has no connection. The detector does not watch its
+//   - A link is idle while it counts as up but has no connection. The detector does not watch its
 //     peer.
 //   - An incarnation is one run of a peer's process. A later run has a higher number.
 //   - To bury a peer is to record in the view that an incarnation is dead. That record, a

@@ -125,14 +125,14 @@ func (c *Core) tellBuried(to string, theirs []Stamp) {
 }
 
 // heardBuried asks for a few of the peers that a neighbour has buried to be dialled, if their links
-// rest. The report is not simply believed: after a partition, a neighbour has buried many that
+// idle. The report is not simply believed: after a partition, a neighbour has buried many that
 // live. This peer may be one of them.
 func (c *Core) heardBuried(from string, stamps []Stamp) {
 	for _, s := range stamps {
 		switch {
 		case s.Peer == c.cfg.Self:
 			c.emit(&Accused{Stamp: s, By: from})
-		case c.resting[s.Peer] && c.checks < maxChecks:
+		case c.idle[s.Peer] && c.checks < maxChecks:
 			c.checks++
 			c.emit(&Quiet{Peer: s.Peer})
 		}

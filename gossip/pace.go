@@ -20,13 +20,13 @@ func (c *Core) tickSoon(now time.Time) {
 	}
 }
 
-// roundEvery is the pause until the next digest of loads. roundIdle needs many resting links, with which checkQuiet
+// roundEvery is the pause until the next digest of loads. roundIdle needs many idle links, with which checkQuiet
 // waits longer for news.
 func (c *Core) roundEvery(now time.Time) time.Duration {
 	switch {
 	case c.changed:
 		return roundBusy
-	case len(c.resting) >= maxDigestLoads && now.Sub(c.changedAt) > idleAfter:
+	case len(c.idle) >= maxDigestLoads && now.Sub(c.changedAt) > idleAfter:
 		return roundIdle
 	}
 	return roundCalm

@@ -58,12 +58,12 @@ func (n *Node) Activity() Activity {
 	a := Activity{Busy: attached.Procs > attached.Workers, Awaited: awaited}
 	for _, w := range n.loop.Core().Workers() {
 		a.Calls += w.Calls
-		if w.Resting == nil {
+		if w.IdleActor == nil {
 			// A script needs no CPU, so until its worker has started nothing else shows it.
 			a.Busy = a.Busy || !w.Task.IsZero() || w.State == "STARTING"
 			continue
 		}
-		for name, amount := range sched.Shape(w.Resting) {
+		for name, amount := range sched.Shape(w.IdleActor) {
 			free[name] += amount
 		}
 	}

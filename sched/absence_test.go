@@ -91,7 +91,7 @@ func TestASilentPeerIsGivenUpAfterTheGracePeriod(t *testing.T) {
 	forBothKinds(t, func(t *testing.T, c *counters, call func()) {
 		c.isolate(c.sites[1], time.Hour)
 		call()
-		c.run(msg.GiveUpAfter(msg.DefaultGrace) - time.Second)
+		c.run(msg.DeadAfter(msg.DefaultGrace) - time.Second)
 		c.wantAt("p1")
 		if v, _ := c.sites[0].c.Actor(c.actor); v.State != msg.ActorAlive || v.Reason == "" {
 			t.Errorf("while it is waited for: %+v", v)
@@ -138,7 +138,7 @@ func TestOnlyAPeerThatIsWaitedForIsCalledUnreachable(t *testing.T) {
 	}
 }
 
-func TestFollowersWaitForASilentOwnerThatHasAnActor(t *testing.T) {
+func TestFollowersWaitForAUnreachableOwnerThatHasAnActor(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 8))
 	c := newCounters(t, func(first *site) *site { return first.tw.sites[1].startDetached() })
 	owner := c.sites[1]

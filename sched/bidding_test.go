@@ -127,7 +127,7 @@ func TestABidIsKept(t *testing.T) {
 		t.Fatalf("4 CPUs were offered %d times, %d tasks run", offered, x.c.Counts().Running)
 	}
 
-	// An offer to an owner that falls silent is not held for ever.
+	// An offer to an owner that falls unreachable is not held for ever.
 	tw, a := crowd(t, 1, 2)
 	x = tw.sites[1]
 	x.step(&msg.Received{From: a.id, Msg: &msg.JobOpen{Job: model.JobID{9}}})
@@ -145,7 +145,7 @@ func TestABidIsKept(t *testing.T) {
 }
 
 // Point 4: the owner waits for bids no longer than it needs to: it goes on once
-// enough is offered, and does not wait for who is silent.
+// enough is offered, and does not wait for who is unreachable.
 func TestOwnerDoesNotWaitForTheSlowest(t *testing.T) {
 	tw, a := crowd(t, 8, 1)
 	silent := tw.sites[3:]

@@ -28,7 +28,7 @@ func (tw *cluster) endWith(s *site, word msg.Proof) {
 	for _, o := range tw.sites {
 		if o != s && !o.dead {
 			tw.after(1500*time.Millisecond, func() {
-				o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Exited: true, Word: word})
+				o.step(&msg.PeerDead{Peer: s.id, Reason: "killed", Exited: true, Notice: word})
 			})
 		}
 	}

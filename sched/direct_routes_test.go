@@ -231,7 +231,7 @@ func TestTheHistoryHasPrivateCalls(t *testing.T) {
 	}
 }
 
-// A peer that was frozen may have been given up, and does not know that yet.
+// A peer that was frozen may have been declared dead, and does not know that yet.
 func TestAPeerClosesItsRoutesAfterAFreeze(t *testing.T) {
 	k := newTalk(t)
 	k.far.dead = true

@@ -20,7 +20,7 @@
 //	mailbox    the order of an actor's calls (in internal)
 //	replica    one log at three peers, by Raft
 //	failover   how a job outlasts a link, and changes its owner
-//	presence   who is linked, silent or gone (in internal)
+//	presence   who is linked, unreachable or gone (in internal)
 //
 // The stories in testdata show them at work, event by event.
 //

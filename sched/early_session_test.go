@@ -69,7 +69,7 @@ func TestAFollowerNamesTheOwnerThatItWaitsFor(t *testing.T) {
 	tw, _ := startScriptAmong(t, 3, 0)
 	tw.isolate(tw.sites[0], time.Hour)
 	tw.run(10 * time.Second)
-	if got := tw.sites[1].c.Logs()[0].SilentOwner; got != tw.sites[0].id {
+	if got := tw.sites[1].c.Logs()[0].UnreachableOwner; got != tw.sites[0].id {
 		t.Errorf("it names %q", got)
 	}
 }

@@ -78,8 +78,8 @@ func (c *Core) peerUp(e *msg.PeerUp) {
 	c.ranking.SetPeer(p.id, e.Totals)
 	p.transient = e.Transient || e.Totals == nil
 	c.detached.PeerUp(p.id, failover.Traits{
-		Works: e.Totals[model.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
-		Resting: e.Resting,
+		HasCPUs: e.Totals[model.CPU] > 0, Leaving: e.Draining, Transient: p.transient, Client: e.Totals == nil,
+		IdleLink: e.IdleLink,
 	})
 	if changed := c.placer.PeerUp(e); changed {
 		c.owners.PeerUp(e)

@@ -7,7 +7,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Presence says whether a peer is linked, silent, has left or is given up.
+// Presence says whether a peer is linked, unreachable, has left or is declared dead.
 func (c *Core) Presence(peer string) msg.Presence { return c.presence.Get(peer) }
 
 // Presences lists the Presence of every peer that this one knows.

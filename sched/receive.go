@@ -274,7 +274,7 @@ func (p *peer) jobOver(m *msg.JobOver) {
 	switch j := p.c.jobs[m.Job]; {
 	case j == nil:
 	case j.owner == p && (m.Full || m.Reason == notYet): // It answers a JobOpen from when the job was this peer's.
-	case j.owner == p && j.session != nil && m.Reason == failover.GivenUp:
+	case j.owner == p && j.session != nil && m.Reason == failover.DeclaredDead:
 		j.leave(m.Reason, m.Force)
 	case j.owner == p:
 		j.end(m.Reason, m.Force)

@@ -8,12 +8,12 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// rest tells all cores that all their links rest.
+// rest tells all cores that all their links are idle.
 func (tw *cluster) rest() {
 	for _, s := range tw.sites {
 		for _, other := range tw.sites {
 			up := other.up(other.c.cfg)
-			up.Resting = true
+			up.IdleLink = true
 			s.step(up)
 		}
 	}
@@ -70,7 +70,7 @@ func TestASessionThatNoLogNamesFindsTheNewOwner(t *testing.T) {
 // doubt tells a site of a rumour about another, or of its refutation.
 func (s *site) doubt(other *site, doubted bool) {
 	up := other.up(other.c.cfg)
-	up.Resting, up.Doubted = true, doubted
+	up.IdleLink, up.Doubted = true, doubted
 	s.step(up)
 }
 

@@ -53,10 +53,10 @@ func TestThePeerOfAScriptGetsItsJob(t *testing.T) {
 func TestAJobStaysAwayFromAScriptThatIsAboutToEnd(t *testing.T) {
 	for name, prepare := range map[string]func(tw *cluster, script model.TaskID){
 		"its peer drains": func(tw *cluster, _ model.TaskID) {
-			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Leaving: true})
+			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{HasCPUs: true, Leaving: true})
 		},
 		"its peer is transient": func(tw *cluster, _ model.TaskID) {
-			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{Works: true, Transient: true})
+			tw.sites[0].c.detached.PeerUp(tw.sites[1].id, failover.Traits{HasCPUs: true, Transient: true})
 		},
 		"it is cancelled": func(tw *cluster, script model.TaskID) {
 			tw.sites[0].step(&msg.Cancel{Task: script, Request: 1})
@@ -121,7 +121,7 @@ func TestAScriptBehindARefusalStartsAgainOnlyAfterItsLease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			tw, script := startScript(t, at)
 			tw.kill(tw.sites[at]) // The others see only that its machine refuses.
-			tw.run(msg.GiveUpAfter(0))
+			tw.run(msg.DeadAfter(0))
 			if tw.runs[script] != 1 {
 				t.Fatalf("the script has started %d times within its lease", tw.runs[script])
 			}
@@ -168,7 +168,7 @@ func (s *site) mayRunScript(id model.JobID) bool {
 		return false
 	}
 	since := s.c.OwnerlessSince(id)
-	return since.IsZero() || s.tw.now.Before(since.Add(msg.GiveUpAfter(s.c.Grace())))
+	return since.IsZero() || s.tw.now.Before(since.Add(msg.DeadAfter(s.c.Grace())))
 }
 
 // runScript lets time pass until the script's first copy must stop or up to a limit, and returns how long that took.

@@ -105,7 +105,7 @@ func (j *jobHere) demands() []executor.Demand {
 	}
 	for _, cl := range j.classes {
 		d := cl.run.Demand(cl.backlog())
-		d.Count -= cl.own.Resting()
+		d.Count -= cl.own.IdleActors()
 		switch {
 		case cl.placed == nil:
 		case cl.placed.AtLimit():

@@ -37,7 +37,7 @@ func (l *leaving) unattended(ctx context.Context, n *node.Node) func() bool {
 // period counts too, because it may.
 func mayWork(r ipc.NodeRow) bool {
 	if !r.Alive {
-		return r.Presence == msg.Silent.String() && r.State != "LEFT"
+		return r.Presence == msg.Unreachable.String() && r.State != "LEFT"
 	}
 	return r.Running > 0 || !maps.Equal(r.Total, r.Free)
 }

@@ -132,10 +132,10 @@ type NodeRow struct {
 	// or none (not listening). It is empty if the peer does not answer. Advice says what to change.
 	Reach  string   `cbor:"18,keyasint,omitempty" json:"reachability"`
 	Advice []string `cbor:"19,keyasint,omitempty" json:"reachability_advice,omitempty"`
-	// Links are its links to other peers that have a connection. Resting counts the others.
-	Links   []LinkRow `cbor:"20,keyasint,omitempty" json:"links,omitempty"`
-	Resting int       `cbor:"60,keyasint,omitempty" json:"links_resting,omitempty"`
-	// Lost names some of the peers that it has found dead by itself. It is set only if some of its links rest.
+	// Links are its links to other peers that have a connection. IdleLinks counts the others.
+	Links     []LinkRow `cbor:"20,keyasint,omitempty" json:"links,omitempty"`
+	IdleLinks int       `cbor:"60,keyasint,omitempty" json:"links_resting,omitempty"`
+	// Lost names some of the peers that it has found dead by itself. It is set only if some of its links are idle.
 	Lost []string `cbor:"61,keyasint,omitempty" json:"-"`
 	// Ways lists the enabled kinds of NAT traversal: relay, hole-punch, port-map.
 	Ways []string `cbor:"21,keyasint,omitempty" json:"reachability_by,omitempty"`

@@ -29,7 +29,7 @@ type Registry struct {
 
 	// Releases up to 0.4.0 use fields 10 to 13.
 
-	// Wakes says nothing. It gives a resting link a connection, on which the receiver sends its status.
+	// Wakes says nothing. It gives an idle link a connection, on which the receiver sends its status.
 	Wakes bool `cbor:"14,keyasint,omitempty"`
 }
 

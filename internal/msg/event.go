@@ -342,9 +342,9 @@ type PeerUp struct {
 	// Transient says that the peer's machine may go away at any time: see Config.Transient.
 	Transient bool
 
-	// Resting says that the link has no connection, so the first message costs a dial. It is a hint:
+	// IdleLink says that the link has no connection, so the first message costs a dial. It is a hint:
 	// nothing is lost or reordered when it changes.
-	Resting bool
+	IdleLink bool
 	// Doubted says that gossip reports another peer to have found this one dead. It gets no tasks until
 	// that is refuted.
 	Doubted bool
@@ -370,10 +370,10 @@ type PeerDead struct {
 	// firewall refuses too. But such a peer is not waited for.
 	Refused bool
 
-	// Word is evidence from outside. It is ProofProvider or ProofPerson if the machine's provider or an
+	// Notice is evidence from outside. It is ProofProvider or ProofPerson if the machine's provider or an
 	// operator says that the peer is gone for good, and ProofGoodbye for a goodbye that this process did
 	// not hear itself.
-	Word Proof
+	Notice Proof
 	// Incarnation is the run of the peer that this is about, or 0 for its latest.
 	Incarnation uint64
 }

@@ -59,7 +59,7 @@ func IsScript(o *model.Options) bool { return o.Name == scriptName }
 const scriptName = "raygo.script"
 
 // Movable reports whether a task can start again elsewhere when its peer is out of reach. Others stay where
-// they are until that peer is back or given up.
+// they are until that peer is back or declared dead.
 func Movable(o *model.Options) bool {
 	pinned := o.Strategy.Kind == model.StrategyAffinity && !o.Strategy.Soft
 	return o.Plain() && o.MaxRetries != 0 && !pinned && o.Name != scriptName

@@ -11,7 +11,8 @@ import (
 // long, and nothing that it has is given up.
 const DefaultGrace = time.Minute
 
-// A peer that was cut off waits a little longer for those that it has given up meanwhile: see [Presence.ReturnWait].
+// A peer that was cut off waits a little longer for those that it has declared dead meanwhile: see
+// [Presence.ReturnWait].
 const (
 	// ReturnWait is above the longest pause between two dials of a lost peer.
 	ReturnWait = 6 * time.Second
@@ -23,9 +24,9 @@ const (
 // while the other waits for link.Config.Silence. The lease of a submitted program allows for that.
 const SlowestNotice = 16 * time.Second
 
-// GiveUpAfter is how long after the end of its link a silent peer is given up. The sixth beyond the grace
+// DeadAfter is how long after the end of its link an unreachable peer is declared dead. The sixth beyond the grace
 // period is for a returning peer to be dialled, and for a cut-off one to stop its direct calls.
-func GiveUpAfter(grace time.Duration) time.Duration {
+func DeadAfter(grace time.Duration) time.Duration {
 	grace = cmp.Or(grace, DefaultGrace)
 	return grace + grace/6
 }
@@ -35,10 +36,10 @@ type PeerState uint8
 
 // The states of a peer.
 const (
-	Silent  PeerState = iota // There is no link, and the peer is waited for.
-	Linked                   // There is a link.
-	Left                     // Its process has certainly ended.
-	GivenUp                  // It is not waited for, though it may be running.
+	Unreachable  PeerState = iota // There is no link, and the peer is waited for.
+	Linked                        // There is a link.
+	Left                          // Its process has certainly ended.
+	DeclaredDead                  // It is not waited for, though it may be running.
 )
 
 func (s PeerState) String() string { return [...]string{"silent", "linked", "left", "given up"}[s] }
@@ -49,7 +50,7 @@ type Proof uint8
 // The proofs.
 const (
 	NoProof       Proof = iota
-	ProofGrace          // It has been silent for longer than the grace period.
+	ProofGrace          // It has been unreachable for longer than the grace period.
 	ProofRefusal        // Its machine refuses connections, or it was revoked. A firewall can refuse too.
 	ProofRestart        // Another process has appeared under its ID.
 	ProofGoodbye        // It has said that it stops.
@@ -65,7 +66,7 @@ func (p Proof) String() string {
 // questions, and does not see the evidence:
 //
 //	                                   WaitedFor  MayRun  MayReturn
-//	silent                             yes        yes     yes
+//	unreachable                             yes        yes     yes
 //	grace period over, or a refusal    no         yes     yes
 //	a goodbye, or a restart            no         no      yes
 //	a person's or a provider's word    no         no      no
@@ -80,7 +81,7 @@ type Presence struct {
 	// Since is when the peer's link began or ended. It is zero for a peer that the table does not have.
 	Since time.Time
 
-	// Suspect says that a silent peer has missed the failure detector's deadline too. Work that may be done
+	// Suspect says that an unreachable peer has missed the failure detector's deadline too. Work that may be done
 	// twice then starts elsewhere.
 	Suspect bool
 
@@ -100,7 +101,7 @@ type Presence struct {
 func (p Presence) Alive() bool { return p.state == Linked }
 
 // WaitedFor reports whether the peer has no link, and all that it has is kept for its return.
-func (p Presence) WaitedFor() bool { return p.state == Silent }
+func (p Presence) WaitedFor() bool { return p.state == Unreachable }
 
 // Gone reports whether the peer is neither alive nor waited for. What can be fenced may then start elsewhere.
 func (p Presence) Gone() bool { return !p.Alive() && !p.WaitedFor() }
@@ -137,7 +138,7 @@ func (p *Presence) Link() {
 }
 
 // Unlink notes that the peer's link has ended. Only the table calls it.
-func (p *Presence) Unlink() { p.state = Silent }
+func (p *Presence) Unlink() { p.state = Unreachable }
 
 // Prove marks the peer as gone, and reports false if it had a proof that is at least as strong. Only the table
 // calls it.
@@ -151,7 +152,7 @@ func (p *Presence) Prove(proof Proof) bool {
 	case p.state == Left, proof == ProofRestart, proof == ProofGoodbye, proof == ProofProvider:
 		p.state = Left
 	default:
-		p.state = GivenUp
+		p.state = DeclaredDead
 	}
 	return true
 }

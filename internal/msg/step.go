@@ -31,7 +31,7 @@ type Config struct {
 	// peers that stay.
 	Transient bool
 
-	// Grace is how long a silent peer is waited for, until a GraceSet changes it. The default is
+	// Grace is how long an unreachable peer is waited for, until a GraceSet changes it. The default is
 	// DefaultGrace.
 	Grace time.Duration
 
@@ -76,7 +76,7 @@ type Step struct {
 	Rand *rand.Rand
 	Out  []Effect
 
-	// Grace is how long a silent peer is waited for.
+	// Grace is how long an unreachable peer is waited for.
 	Grace time.Duration
 
 	// Drains says which peers drain.

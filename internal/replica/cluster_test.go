@@ -168,7 +168,7 @@ func (p *peer) Write(r *Record) bool {
 }
 
 func (p *peer) sees(q *peer, h Health) {
-	if h == Dead { // A silent peer is suspect before it is given up.
+	if h == Dead { // An unreachable peer is suspect before it is declared dead.
 		p.sees(q, Suspect)
 	}
 	p.health[q.name] = h

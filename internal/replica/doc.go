@@ -13,7 +13,7 @@
 // # No heartbeats
 //
 // Peers already watch their links, so a log at rest sends nothing and sets no timer. A follower
-// stands for election when its leader is given up, or suspect if the host is [Impatient]. It
+// stands for election when its leader is declared dead, or suspect if the host is [Impatient]. It
 // ignores candidates while it has a link to its leader. Raft draws election timeouts from a source
 // that no seed controls. We never tick a follower, so they have no effect, and the same calls always
 // give the same results.
@@ -25,7 +25,7 @@
 // number that is never used again, so a peer that lost its disk cannot vote twice.
 //
 // Two voters have no majority without each other. There the leader goes on alone when its follower
-// is silent. The follower does only when the leader's copy is lost for good, and only if their
+// is unreachable. The follower does only when the leader's copy is lost for good, and only if their
 // logs have agreed since they were last apart. Otherwise it waits, and keeps its copy.
 //
 // A member that may have lost writes with its machine does not vote as if it had them (lostwrites.go).

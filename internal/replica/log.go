@@ -59,7 +59,7 @@ const (
 	Leaving               // there is a link, and the peer drains
 	Down                  // there is no link
 	Suspect               // there has been none for some seconds: a leader may do without it
-	Dead                  // it is given up, but may be frozen or cut off
+	Dead                  // it is declared dead, but may be frozen or cut off
 	Exited                // its process has certainly ended
 	Lost                  // and its copy of the log will not come back
 )
@@ -91,7 +91,7 @@ type Host interface {
 	MembersChanged()
 }
 
-// Impatient is a Host that may not want to wait until a silent leader is given up.
+// Impatient is a Host that may not want to wait until an unreachable leader is declared dead.
 type Impatient interface {
 	// MayReplace reports whether to elect another leader in the place of one that is Suspect.
 	MayReplace(leader string) bool

@@ -102,13 +102,13 @@ func TestALeaderThatRestartsUnseenIsNotWaitedFor(t *testing.T) {
 func TestAVoterIsNotRemovedInFavourOfOneThatHasDiedUnnoticed(t *testing.T) {
 	c := newCluster(t, 3, 0)
 	a := c.mustWork()
-	silent, dead := c.peers[1], c.peers[2]
+	unreachable, dead := c.peers[1], c.peers[2]
 	dead.log = nil
 	dead.off = true
-	a.link(Dead, silent)
+	a.link(Dead, unreachable)
 	c.run(time.Second)
 	dead.link(Dead)
-	a.link(Up, silent)
+	a.link(Up, unreachable)
 	c.run(time.Second)
 	c.mustWork()
 }

@@ -178,7 +178,7 @@ func (l *Log) Force() {
 // leader returns the number of the member that raft takes for the leader, or raft.None.
 func (l *Log) leader() uint64 { return l.node.BasicStatus().Lead }
 
-// health returns a member's health. One that is unknown, lacks the log or is given up counts as Lost.
+// health returns a member's health. One that is unknown, lacks the log or is declared dead counts as Lost.
 func (l *Log) health(id uint64) Health {
 	c := l.contacts[id]
 	switch {
@@ -190,15 +190,15 @@ func (l *Log) health(id uint64) Health {
 	return l.host.Health(c.peer)
 }
 
-// isSilent reports whether a member is out of reach and is waited for.
-func (l *Log) isSilent(id uint64) bool { return l.health(id) == Down || l.health(id) == Suspect }
+// isUnreachable reports whether a member is out of reach and is waited for.
+func (l *Log) isUnreachable(id uint64) bool { return l.health(id) == Down || l.health(id) == Suspect }
 
 // awaitsLeader reports whether the last leader is out of reach, and is not to be replaced yet.
 func (l *Log) awaitsLeader() bool {
 	if host, ok := l.host.(Impatient); ok && l.health(l.lastLeader) == Suspect {
 		return !host.MayReplace(l.contacts[l.lastLeader].peer)
 	}
-	return l.isSilent(l.lastLeader)
+	return l.isUnreachable(l.lastLeader)
 }
 
 // count counts the members that f is true of.
@@ -364,7 +364,7 @@ func (l *Log) repair() {
 	case slices.ContainsFunc(candidates, fresh) && change(pb.ConfChangeRemoveNode, l.members, suspect):
 	case change(pb.ConfChangeAddLearnerNode, candidates, fresh):
 	case change(pb.ConfChangeAddNode, l.members, caughtUp):
-	case l.count(func(m Member) bool { return !m.Voter || l.isSilent(m.ID) }) == 0:
+	case l.count(func(m Member) bool { return !m.Voter || l.isUnreachable(m.ID) }) == 0:
 		l.formBy = time.Time{}
 		isSpare := func(m Member) bool { return m.ID != l.id && m.Peer != l.preferred }
 		switch {

@@ -128,7 +128,7 @@ func (l *Log) becomePair() {
 }
 
 // noteOtherLeader ends this peer's right to go on alone once it has voted for another or follows one. A member
-// that is given up does not count: it leads only in what standIn has said in its name.
+// that is declared dead does not count: it leads only in what standIn has said in its name.
 func (l *Log) noteOtherLeader() {
 	s := l.node.BasicStatus()
 	isOther := func(id uint64) bool {

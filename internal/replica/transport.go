@@ -20,7 +20,7 @@ type contact struct {
 
 	// follows says that the member has accepted this peer as its leader, and that this peer has
 	// neither followed nor voted for another since. Of two voters, the leader may then go on alone
-	// if the other is silent: see standIn.
+	// if the other is unreachable: see standIn.
 	follows bool
 
 	// called says that the member has yet to answer this leader's roll call: see callRoll.

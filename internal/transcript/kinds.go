@@ -1,6 +1,7 @@
 package transcript
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
 	"unicode"
@@ -68,6 +69,12 @@ func kindName(typeName string) string {
 	}
 	return lower(strings.Replace(typeName, "Registry", "Directory", 1))
 }
+
+// formerFields has the names that released recordings use for fields which were renamed since.
+var formerFields = map[string]string{"IdleLink": "resting", "Notice": "word"}
+
+// fieldName returns the name that transcripts use for a field.
+func fieldName(f reflect.StructField) string { return cmp.Or(formerFields[f.Name], lower(f.Name)) }
 
 // lower spells a Go name as transcripts do. Its first letter becomes small, so JobStarted is
 // jobStarted. A name that begins with several capitals becomes small as a whole: GPUIDs is gpuids.

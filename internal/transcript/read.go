@@ -104,7 +104,7 @@ func (p *parser) fields(v reflect.Value, depth int) error {
 
 func fieldOf(t reflect.Type, name string) int {
 	for i := range t.NumField() {
-		if lower(t.Field(i).Name) == name {
+		if fieldName(t.Field(i)) == name {
 			return i
 		}
 	}

@@ -49,7 +49,7 @@ func appendFields(b []byte, v reflect.Value, spaced bool) []byte {
 			b = append(b, ' ')
 		}
 		spaced = true
-		b = append(append(b, lower(t.Field(i).Name)...), '=')
+		b = append(append(b, fieldName(t.Field(i))...), '=')
 		if env, isEnv := f.Interface().(map[string]string); isEnv && t.Field(i).Name == "Env" {
 			f = reflect.ValueOf(concealed(env))
 		}

@@ -180,7 +180,7 @@ func (m *Mesh) OpenBulk(ctx context.Context, p string) (network.Stream, error) {
 // reserveBulk counts one more stream of ours on a link, which it wakes if necessary.
 func (m *Mesh) reserveBulk(ctx context.Context, p string) (*link, error) {
 	m.mu.RLock()
-	for m.rests[p] != nil {
+	for m.idleLinks[p] != nil {
 		m.mu.RUnlock()
 		if err := m.Awake(ctx, p); err != nil {
 			return nil, err

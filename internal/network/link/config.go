@@ -78,7 +78,7 @@ type Hello struct {
 	Session uint64   `cbor:"5,keyasint"`
 	Advert  []byte   `cbor:"6,keyasint,omitempty"`
 	Addrs   []string `cbor:"7,keyasint,omitempty"` // where it can be dialled, without the peer ID
-	// Resume is the Session of the sender's resting link to the receiver, or 0.
+	// Resume is the Session of the sender's idle link to the receiver, or 0.
 	Resume uint64 `cbor:"9,keyasint,omitempty"`
 }
 
@@ -116,8 +116,8 @@ type Config struct {
 	// Admit can refuse links and bulk streams to a peer that passed the host's handshake. Nil
 	// admits everybody.
 	Admit func(c network.Conn) error
-	// Rest lets idle links give up their connections. With nil they never do.
-	Rest Rester
+	// Idling lets idle links give up their connections. With nil they never do.
+	Idling IdlePolicy
 	// Strain, if set, returns a number above 1 while this machine is overloaded. Fewer peers are then dialled at once,
 	// and less often. It is called under the mesh's lock.
 	Strain func() int
@@ -141,7 +141,7 @@ type Config struct {
 	// Silence ends a link when nothing was heard for that long, or when a write or an incoming
 	// frame made no progress for that long. (15 s)
 	Silence   time.Duration
-	Idle      time.Duration    // how long a link is unused before it may rest (30 s)
+	IdleAfter time.Duration    // how long a link is unused before it may go idle (30 s)
 	Handshake time.Duration    // the longest that a link takes to come up once there is a connection (10 s)
 	Dial      time.Duration    // the longest that dialling a peer takes (10 s)
 	Retry     [2]time.Duration // backoff between dials to a kept peer (200 ms, 5 s)

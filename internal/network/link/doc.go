@@ -1,6 +1,6 @@
 // Package link owns the long-lived streams between this peer and others: how they are opened, checked for health, put
-// to rest and closed. A link rests when it has closed its connection but still counts as up. A peer is kept when it is
-// redialled whenever it has no link ([Mesh.Keep]).
+// to go idle and closed. A link is idle when it has closed its connection but still counts as up. A peer is kept when
+// it is redialled whenever it has no link ([Mesh.Keep]).
 //
 // Two peers have at most one link. It is a pair of streams that the peer with the lower ID opens
 // over whatever connection there is, whoever dialled it: /raygo/ctl/1 for urgent messages and
@@ -26,17 +26,17 @@
 // A dial can succeed even though the other side refuses us. With this handshake, a peer counts as
 // reachable only after it has agreed to the link.
 //
-// # Rest
+// # Idle links
 //
-// A link that neither side needs gives up its connection, and stays up for the Handler (rest.go). The next
+// A link that neither side needs gives up its connection, and stays up for the Handler (idle.go). The next
 // Send or OpenBulk dials the peer again. No frame is lost or overtaken:
 //
-//	opener → acceptor   both: rest      it sends nothing more, and keeps new frames back
-//	acceptor → opener   both: rest      the same; the opener closes the connection
+//	opener → acceptor   both: idle      it sends nothing more, and keeps new frames back
+//	acceptor → opener   both: idle      the same; the opener closes the connection
 //	                    or ctl: stay    it needs the link, and both go on
 //
-// The next Hellos name the session that rested. If they differ, one side has given the link up meanwhile,
-// so the other gets Down and Up. A resting link also goes down if its peer cannot be dialled. A link can
+// The next Hellos name the session that was idle. If they differ, one side has given the link up meanwhile,
+// so the other gets Down and Up. An idle link also goes down if its peer cannot be dialled. A link can
 // begin at rest, from what others say of a peer ([Mesh.Assume]).
 //
 // # Flow

@@ -46,7 +46,7 @@ func (m *Mesh) Keep(p string, addrs ...string) error {
 			e.dialAt = time.Now().Add(stagger())
 		}
 		e.kept, e.addrs = true, list
-		if r := m.rests[p]; r != nil && r.wakeBy.IsZero() {
+		if r := m.idleLinks[p]; r != nil && r.wakeBy.IsZero() {
 			r.wakeBy = time.Now().Add(m.cfg.Silence)
 		}
 	}
@@ -197,7 +197,7 @@ func (m *Mesh) keepUp(ctx context.Context) {
 			ticker.Stir()
 		}
 		for _, l := range links {
-			l.mayRest(now)
+			l.mayGoIdle(now)
 			l.mayMove(now)
 			l.noteBulk(now)
 			if err := l.health(now, awake); err != nil {
@@ -244,7 +244,7 @@ func (l *link) needsPing(now time.Time) bool {
 	return now.Sub(l.since) < firstPings*period || now.Sub(l.pinged) >= pause || silent >= l.m.cfg.Silence/3
 }
 
-// links returns the links that have a connection, and whether there are many with those that rest.
+// links returns the links that have a connection, and whether there are many with those that are idle.
 func (m *Mesh) links() (list []*link, many bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -252,7 +252,7 @@ func (m *Mesh) links() (list []*link, many bool) {
 	for _, l := range m.live {
 		list = append(list, l)
 	}
-	return list, len(m.live)+len(m.rests) > manyLinks
+	return list, len(m.live)+len(m.idleLinks) > manyLinks
 }
 
 // health returns an error if the link is silent or stuck. awake is when this machine's last stall ended, and the time
@@ -295,8 +295,8 @@ func (m *Mesh) sweep(now time.Time) {
 	}
 	for name, e := range m.peers {
 		age := entryAge
-		if m.rests[name] != nil {
-			age = restingEntryAge
+		if m.idleLinks[name] != nil {
+			age = idleEntryAge
 		}
 		if e.idle(now, age) && !m.waking(name) {
 			delete(m.peers, name)
@@ -316,7 +316,7 @@ func (m *Mesh) begin(ctx context.Context, now time.Time) (pending bool) {
 		waking := m.waking(e.name)
 		pending = pending || waking || e.kept || e.wanted
 		switch {
-		case waking && now.After(m.rests[e.name].wakeBy):
+		case waking && now.After(m.idleLinks[e.name].wakeBy):
 			m.abandon(e.name, fmt.Sprintf("its idle connection could not be reopened within %s", m.cfg.Silence))
 		case now.Before(e.banned):
 		case e.wanted && !e.opening && e.accepting == 0 && !now.Before(e.openAt):

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// link is one link for as long as it has one connection. A link that rests and wakes gets a new value.
+// link is one link for as long as it has one connection. A link that goes idle and wakes gets a new value.
 type link struct {
 	m  *Mesh
 	id peer.ID
@@ -44,26 +44,26 @@ type link struct {
 	// bulkSeenAt is when that last grew.
 	bulkSeenAt time.Time
 
-	// offered is the session of a resting link that this side offered to resume in its Hello, or 0.
+	// offered is the session of an idle link that this side offered to resume in its Hello, or 0.
 	offered uint64
-	// used says that a frame was sent or a bulk stream opened since mayRest last checked.
+	// used says that a frame was sent or a bulk stream opened since mayGoIdle last checked.
 	used atomic.Bool
-	// usedAt is when mayRest last found the link in use, in Unix nanoseconds. It starts as since.
+	// usedAt is when mayGoIdle last found the link in use, in Unix nanoseconds. It starts as since.
 	usedAt atomic.Int64
-	// restAsked is when a rest was last considered. Only keepUp uses it.
-	restAsked time.Time
-	// heldAt is when this side stopped sending and sent noteRest, in Unix nanoseconds. It is 0 if it has not, or the
+	// idleAsked is when going idle was last considered. Only keepUp uses it.
+	idleAsked time.Time
+	// heldAt is when this side stopped sending and sent noteIdle, in Unix nanoseconds. It is 0 if it has not, or the
 	// other side has refused.
 	heldAt atomic.Int64
-	// restNotes counts the noteRest that have arrived. One request or agreement is a note on each stream.
-	restNotes atomic.Int32
-	// agreed says that both sides have sent noteRest, so that closing the connection loses no frame.
+	// idleNotes counts the noteIdle that have arrived. One request or agreement is a note on each stream.
+	idleNotes atomic.Int32
+	// agreed says that both sides have sent noteIdle, so that closing the connection loses no frame.
 	agreed atomic.Bool
-	// conns are the connections to close when the link rests. The mesh's mutex guards it.
+	// conns are the connections to close when the link goes idle. The mesh's mutex guards it.
 	conns []network.Conn
-	// moves says that the link rests only to change its connection. The mesh's mutex guards it.
+	// moves says that the link goes idle only to change its connection. The mesh's mutex guards it.
 	moves bool
-	// ending says that the link is going down, so that no rest may begin. The mesh's mutex guards it.
+	// ending says that the link is going down, so that it may not go idle. The mesh's mutex guards it.
 	ending bool
 
 	// once lets only the first call of end set reason and hangup, and close gone.
@@ -89,8 +89,8 @@ type in struct {
 	// read counts all bytes read from the stream, and partialAt is its value when partial was last set. Only the reader
 	// uses them.
 	partialAt, read int
-	// rests says that the last read has brought a noteRest. Only the reader uses it.
-	rests bool
+	// isIdle says that the last read has brought a noteIdle. Only the reader uses it.
+	isIdle bool
 }
 
 func newLink(m *Mesh, id peer.ID, h Hello, offered uint64, streams [classes]network.Stream) *link {
@@ -138,14 +138,14 @@ func (l *link) run() {
 	l.bulk.end()
 	l.wait.Wait()
 	l.m.cfg.Host.ConnManager().Unprotect(l.id, protectTag)
-	rests := l.m.down(l, isUp)
+	isIdle := l.m.down(l, isUp)
 	l.farewell(rest)
-	if rests {
+	if isIdle {
 		for _, c := range l.conns {
 			_ = c.Close()
 		}
 	}
-	l.m.remove(l, rests)
+	l.m.remove(l, isIdle)
 }
 
 // farewell writes the unsent bytes in rest and the reason why the link ends, and closes the streams.
@@ -229,9 +229,9 @@ func (l *link) read(c Class) error {
 			l.noteArriving()
 		}
 		o.countRead(r.n)
-		if i.rests {
-			i.rests = false
-			if err := l.heardRest(); err != nil {
+		if i.isIdle {
+			i.isIdle = false
+			if err := l.heardIdle(); err != nil {
 				return err
 			}
 		}
@@ -300,8 +300,8 @@ func (l *link) note(c Class, kind note, body []byte) error {
 			return err
 		}
 		l.heardPong(c, n)
-	case noteRest:
-		l.ins[c].rests = true
+	case noteIdle:
+		l.ins[c].isIdle = true
 	case noteStay:
 		return l.heardStay()
 	case noteBye:

@@ -23,7 +23,7 @@ type Mesh struct {
 	budget budget
 	counts counts
 	kicked chan struct{} // wakes keepUp
-	// dials, wakes and opens are semaphores for dials of kept peers, for those of resting ones, and for
+	// dials, wakes and opens are semaphores for dials of kept peers, for those of idle ones, and for
 	// outgoing handshakes. They are separate so that the last two never wait behind dials of dead peers.
 	dials chan struct{}
 	wakes chan struct{}
@@ -36,9 +36,9 @@ type Mesh struct {
 	// peers has the state of dials, handshakes and bans for each peer, by peer ID.
 	peers map[string]*entry
 	live  map[string]*link // the links that have a connection
-	// rests has the resting links, whose frames wait for a connection. Such a link is in live too while its connection
+	// idleLinks has the idle links, whose frames wait for a connection. Such a link is in live too while its connection
 	// begins or ends.
-	rests map[string]*rest
+	idleLinks map[string]*idleLink
 	// parked lets the two streams of an incoming link find each other, whichever arrives first.
 	parked map[parking]chan network.Stream
 	// running says that Run was called, and closing that it is ending, so that no goroutine may start.
@@ -70,7 +70,7 @@ func (c *Config) defaults() error {
 	or(&c.MaxRate[Task], 4_000_000)
 	or(&c.Ping, 2*time.Second)
 	or(&c.Silence, 15*time.Second)
-	or(&c.Idle, 30*time.Second)
+	or(&c.IdleAfter, 30*time.Second)
 	or(&c.Handshake, 10*time.Second)
 	or(&c.Dial, 10*time.Second)
 	or(&c.Retry[0], 200*time.Millisecond)
@@ -97,7 +97,7 @@ func or[T comparable](v *T, standard T) {
 // maxDials bounds the dials, and the openings, that are under way at once.
 const maxDials = 64
 
-// maxWakes is maxDials for resting links. It is higher because frames wait for them.
+// maxWakes is maxDials for idle links. It is higher because frames wait for them.
 const maxWakes = 256
 
 // New makes a mesh without links; nothing comes up before Run.
@@ -109,7 +109,7 @@ func New(cfg Config) (*Mesh, error) {
 		cfg: cfg, self: cfg.Host.ID(), name: cfg.Hello.Peer, log: cfg.Logger, hello: cfg.Hello,
 		kicked: make(chan struct{}, 1), dials: make(chan struct{}, maxDials), opens: make(chan struct{}, maxDials),
 		peers: map[string]*entry{}, live: map[string]*link{}, parked: map[parking]chan network.Stream{},
-		wakes: make(chan struct{}, maxWakes), rests: map[string]*rest{},
+		wakes: make(chan struct{}, maxWakes), idleLinks: map[string]*idleLink{},
 	}
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.budget.limit = int64(cfg.MaxQueued)
@@ -150,7 +150,7 @@ func (m *Mesh) Run(ctx context.Context) error {
 		h.RemoveStreamHandler(p)
 	}
 	m.mu.Lock()
-	for p := range m.rests {
+	for p := range m.idleLinks {
 		m.abandon(p, "the peer is shutting down")
 	}
 	m.closing = true
@@ -231,14 +231,14 @@ func (m *Mesh) admit(c network.Conn) error {
 	return m.cfg.Admit(c)
 }
 
-// Send copies a frame into a peer's buffer, and wakes a resting link; Flush sends it. Send never blocks. It
+// Send copies a frame into a peer's buffer, and wakes an idle link; Flush sends it. Send never blocks. It
 // returns ErrDown without a link, ErrFull when a queue is full, and ErrTooLong above MaxFrame.
 func (m *Mesh) Send(p string, c Class, frame []byte) error {
 	if len(frame) > MaxFrame {
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrTooLong, len(frame), MaxFrame)
 	}
 	m.mu.RLock()
-	if m.rests[p] != nil {
+	if m.idleLinks[p] != nil {
 		m.mu.RUnlock()
 		return m.sendLater(p, c, frame)
 	}
@@ -246,7 +246,7 @@ func (m *Mesh) Send(p string, c Class, frame []byte) error {
 	return m.live[p].send(c, frame)
 }
 
-// send queues a frame on a link, which may be nil. The caller has the lock, so that no rest begins.
+// send queues a frame on a link, which may be nil. The caller has the lock, so that the link does not go idle.
 func (l *link) send(c Class, frame []byte) error {
 	if l == nil {
 		return ErrDown
@@ -258,12 +258,12 @@ func (l *link) send(c Class, frame []byte) error {
 }
 
 // Mention is like Send, for a control frame that is not worth a connection. It neither wakes a link nor keeps one from
-// resting, and returns ErrDown for one that rests.
+// idle, and returns ErrDown for one that is idle.
 func (m *Mesh) Mention(p string, frame []byte) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	l := m.live[p]
-	if l == nil || m.rests[p] != nil {
+	if l == nil || m.idleLinks[p] != nil {
 		return ErrDown
 	}
 	return l.outs[Control].send(frame)
@@ -328,7 +328,7 @@ func (m *Mesh) Advertise(advert []byte, addrs []string) error {
 func (m *Mesh) Queued(p string, c Class) int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if r := m.rests[p]; r != nil {
+	if r := m.idleLinks[p]; r != nil {
 		return r.bytes[c]
 	}
 	if l := m.live[p]; l != nil {

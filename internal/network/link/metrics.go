@@ -29,8 +29,8 @@ func (t *counts) add(l *link) {
 }
 
 var (
-	descLinks   = prometheus.NewDesc("raygo_links", "Peers to which a connection is open.", nil, nil)
-	descResting = prometheus.NewDesc("raygo_links_resting",
+	descLinks = prometheus.NewDesc("raygo_links", "Peers to which a connection is open.", nil, nil)
+	descIdle  = prometheus.NewDesc("raygo_links_resting",
 		"Peers whose idle connection is closed and will be reopened on demand.", nil, nil)
 	descWoken  = prometheus.NewDesc("raygo_links_woken_total", "Idle connections that were reopened.", nil, nil)
 	descQueued = prometheus.NewDesc("raygo_link_queued_bytes", "Bytes that wait to be sent to all peers.", nil, nil)
@@ -55,7 +55,7 @@ var (
 func (m *Mesh) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descLinks, descQueued, descFull, descUps, descDials, descFailed, descRefused, descBans, descFrames,
-		descBytes, descInlined, descResting, descWoken,
+		descBytes, descInlined, descIdle, descWoken,
 	} {
 		ch <- d
 	}
@@ -77,7 +77,7 @@ func (m *Mesh) Collect(ch chan<- prometheus.Metric) {
 		t.add(l)
 	}
 	gauge(descLinks, float64(len(m.live)))
-	gauge(descResting, float64(len(m.rests)))
+	gauge(descIdle, float64(len(m.idleLinks)))
 	count(descWoken, m.counts.woken.Load())
 	gauge(descQueued, float64(m.budget.used.Load()))
 	count(descInlined, t.inlined)

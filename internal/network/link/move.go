@@ -8,8 +8,8 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 )
 
-// A relayed link moves to a direct connection once there is one. It rests, closes the relayed connection, and wakes at
-// once, so no frame is lost and the Handler notices nothing.
+// A relayed link moves to a direct connection once there is one. It goes idle, closes the relayed connection, and wakes
+// at once, so no frame is lost and the Handler notices nothing.
 
 const (
 	// moveAskEvery is the pause before a move is proposed again. The other side may not have seen the connection yet.
@@ -47,11 +47,11 @@ func (l *link) mayMove(now time.Time) {
 	}
 	waited := min(now.Sub(direct.Stat().Opened), now.Sub(l.since))
 	switch {
-	case waited >= moveWithin || l.m.cfg.Rest == nil:
+	case waited >= moveWithin || l.m.cfg.Idling == nil:
 		l.end("a direct connection takes the place of one through a relay", false)
 	case l.bulk.open() > 0 && waited < moveBulkWait:
-	case l.m.lower(l.id) && now.Sub(l.restAsked) >= moveAskEvery:
-		l.restAsked = now
+	case l.m.lower(l.id) && now.Sub(l.idleAsked) >= moveAskEvery:
+		l.idleAsked = now
 		l.m.track(func() { l.hold() })
 	}
 }

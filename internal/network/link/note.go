@@ -20,7 +20,7 @@ const (
 	notePong    note = 6  // 8 bytes: that number
 	noteAck     note = 7  // 8 bytes: how many bytes the sender has read from this stream
 	noteBye     note = 8  // text: why the sender ends the link
-	noteRest    note = 9  // 8 bytes of zero: no frame follows on this stream, unless noteStay is the answer
+	noteIdle    note = 9  // 8 bytes of zero: no frame follows on this stream, unless noteStay is the answer
 	noteStay    note = 10 // 8 bytes of zero: the sender needs the link
 )
 

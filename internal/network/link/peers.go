@@ -69,9 +69,9 @@ type entry struct {
 // A peer may start shakeRate handshakes a second, in bursts of up to shakeBurst.
 const shakeRate, shakeBurst = 2, 20
 
-// entryAge is how long a peer is remembered if it has no link and is not kept. A resting link
+// entryAge is how long a peer is remembered if it has no link and is not kept. An idle link
 // remembers all that matters by itself, and timers walk the entries.
-const entryAge, restingEntryAge = 15 * time.Minute, 30 * time.Second
+const entryAge, idleEntryAge = 15 * time.Minute, 30 * time.Second
 
 // entry finds or creates a peer's entry. The caller has the lock.
 func (m *Mesh) entry(id peer.ID) (*entry, error) {
@@ -165,9 +165,9 @@ func stale(got, seen uint64) error {
 	return &refusal{refusedStale, fmt.Sprintf("incarnation %d of the peer is over: %d was seen", got, seen)}
 }
 
-// up reports a new connection: to the Rester if it continues a resting link, and otherwise to the Handler. Then it
+// up reports a new connection: to the IdlePolicy if it continues an idle link, and otherwise to the Handler. Then it
 // releases the callers that wait for the link. It ends the link and reports false if the other side expects to resume a
-// rest that this side has given up.
+// idle link that this side has given up.
 func (m *Mesh) up(l *link) bool {
 	switch {
 	case m.continues(l):
@@ -186,41 +186,41 @@ func (m *Mesh) up(l *link) bool {
 	return true
 }
 
-// down takes the connection out of use, and reports whether the link rests now. If not, it calls Handler.Down, provided
-// that the Handler takes the link to be up. isUp is what up returned.
-func (m *Mesh) down(l *link, isUp bool) (rests bool) {
+// down takes the connection out of use, and reports whether the link is idle now. If not, it calls Handler.Down,
+// provided that the Handler takes the link to be up. isUp is what up returned.
+func (m *Mesh) down(l *link, isUp bool) (isIdle bool) {
 	m.mu.Lock()
 	l.ending = true
 	m.mu.Unlock()
-	r := m.lockRest(l.name)
+	r := m.lockIdle(l.name)
 	if r != nil {
 		defer r.telling.Unlock()
 	}
 	m.mu.Lock()
 	delete(m.live, l.name)
 	m.counts.add(l)
-	rests = r != nil && r.dropped == "" && l.agreed.Load() && !l.hangup && !m.closing
-	if rests && (l.moves || m.peers[l.name].kept || m.waking(l.name)) {
+	isIdle = r != nil && r.dropped == "" && l.agreed.Load() && !l.hangup && !m.closing
+	if isIdle && (l.moves || m.peers[l.name].kept || m.waking(l.name)) {
 		r.wakeBy = time.Now().Add(m.cfg.Silence)
 	}
 	m.mu.Unlock()
 	switch {
-	case rests && l.moves:
+	case isIdle && l.moves:
 		m.log.Info("a direct connection takes the place of one through a relay", "peer", l.name)
-	case rests:
-		m.log.Debug("link rests", "peer", l.name)
-		m.cfg.Rest.Rested(l.name)
+	case isIdle:
+		m.log.Debug("link is idle", "peer", l.name)
+		m.cfg.Idling.WentIdle(l.name)
 	case r != nil:
-		m.endRest(l.name, r, l.reason)
+		m.endIdle(l.name, r, l.reason)
 	case isUp:
 		m.log.Info("link is down", "peer", l.name, "reason", l.reason)
 		m.cfg.Handler.Down(l.name, l.reason)
 	}
-	return rests
+	return isIdle
 }
 
 // remove makes room for the peer's next link, and sets the earliest times for its dial and handshake.
-func (m *Mesh) remove(l *link, rests bool) {
+func (m *Mesh) remove(l *link, isIdle bool) {
 	now := time.Now()
 	m.mu.Lock()
 	e := m.peers[l.name]
@@ -233,7 +233,7 @@ func (m *Mesh) remove(l *link, rests bool) {
 	if !m.lower(e.id) {
 		e.dialAt = e.dialAt.Add(stagger())
 	}
-	if rests {
+	if isIdle {
 		e.err, e.dialAt, e.openAt = nil, time.Time{}, time.Time{}
 	}
 	e.wanted = m.lower(e.id) && m.cfg.Host.Network().Connectedness(e.id) == network.Connected
@@ -303,14 +303,14 @@ func (m *Mesh) Peers() []Status {
 	return list
 }
 
-// HasHeard reports whether something has arrived from a peer after a time, or its link rests.
+// HasHeard reports whether something has arrived from a peer after a time, or its link is idle.
 func (m *Mesh) HasHeard(p string, after time.Time) bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if l := m.live[p]; l != nil {
 		return l.heard.Load() > after.UnixNano()
 	}
-	return m.rests[p] != nil
+	return m.idleLinks[p] != nil
 }
 
 // RoundTrips returns the shortest round trip of each link that has a connection; 0 if none was measured yet.

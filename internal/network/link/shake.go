@@ -51,7 +51,7 @@ func (m *Mesh) greeting(id peer.ID, session uint64) Hello {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	h := m.hello
-	h.Session, h.Resume = session, m.restingSession(id.String())
+	h.Session, h.Resume = session, m.idleSession(id.String())
 	return h
 }
 

@@ -40,7 +40,7 @@ func (m *Mesh) roomForDials(now time.Time) dialRoom {
 
 // dialKind tells the kind of a peer's dial. The caller has the lock.
 func (m *Mesh) dialKind(e *entry) int {
-	if r := m.rests[e.name]; len(e.waiting) > 0 || r != nil && r.bytes != [classes]int{} {
+	if r := m.idleLinks[e.name]; len(e.waiting) > 0 || r != nil && r.bytes != [classes]int{} {
 		return urgentDial
 	}
 	return spareDial
@@ -52,13 +52,13 @@ func (m *Mesh) beginDial(ctx context.Context, e *entry, room *dialRoom, now time
 	waking, kind, addrs := m.waking(e.name), m.dialKind(e), e.addrs
 	if !e.awaited && room[kind] <= 0 {
 		if waking {
-			m.rests[e.name].wakeBy = now.Add(m.cfg.Silence)
+			m.idleLinks[e.name].wakeBy = now.Add(m.cfg.Silence)
 		}
 		return
 	}
 	e.dialBegan = now
 	if waking {
-		e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialResting(ctx, e)) })
+		e.dialing = m.slot(m.wakes, func() { m.dialed(e, m.dialIdle(ctx, e)) })
 	} else {
 		e.dialing = m.slot(m.dials, func() { m.dialed(e, m.dial(ctx, e.id, addrs)) })
 	}

@@ -15,7 +15,7 @@ func TestUnderStrainLinksWakeInTurns(t *testing.T) {
 	rester := &slowCaller{end: make(chan struct{})}
 	defer close(rester.end)
 	n := newNode(t, newKey(t), 0, func(c *Config) {
-		c.Rest, c.Silence, c.Dial, c.Strain = rester, 4*time.Second, time.Hour, func() int { return 8 }
+		c.Idling, c.Silence, c.Dial, c.Strain = rester, 4*time.Second, time.Hour, func() int { return 8 }
 	})
 	connect(t, n, newNode(t, newKey(t), 0, nil)) // A peer without any connection dials without restraint.
 	begin := time.Now()

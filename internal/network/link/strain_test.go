@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// slowCaller is a Rester whose peers never call back. Each try lasts until the test ends it.
+// slowCaller is a IdlePolicy whose peers never call back. Each try lasts until the test ends it.
 type slowCaller struct {
 	sleeper
 	tries atomic.Int32

@@ -152,7 +152,7 @@ func directIP(a ma.Multiaddr) (netip.Addr, bool) {
 }
 
 // ordered puts the addresses with the chosen IP before all others but loopback's. Who has only an advert, as of a
-// silent peer, takes the first such for the peer's address. So do the programs of 0.3.0.
+// unreachable peer, takes the first such for the peer's address. So do the programs of 0.3.0.
 func (own *ownIP) ordered(addrs []ma.Multiaddr) []ma.Multiaddr {
 	chosen := own.chosen.Load()
 	first := slices.IndexFunc(addrs, func(a ma.Multiaddr) bool { return fromElsewhere(a.String()) })

@@ -64,8 +64,8 @@ func (w *roster) signAdvert(draining bool) error {
 	m, a := w.m, w.m.cfg.Advert
 	a.Incarnation, a.Addrs, a.Relays = m.incarnation, m.Addrs(), m.host.OwnRelays()
 	a.Wire = wireVersions
-	if m.letsRest(a.Addrs) {
-		a.Rests, a.Renews = true, m.membership.Authority != nil && !m.cfg.Client
+	if m.allowsIdle(a.Addrs) {
+		a.AllowsIdle, a.Renews = true, m.membership.Authority != nil && !m.cfg.Client
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -137,20 +137,20 @@ func (m *Mesh) AdvertiseDrain(drains func() bool) {
 }
 
 // followAddrs spreads a new advert if this peer's addresses have changed, as when it has found a relay, or if its
-// ability to rest has. Other peers wake a resting link by dialling the addresses in the advert.
+// ability to go idle has. Other peers wake an idle link by dialling the addresses in the advert.
 func (m *Mesh) followAddrs() {
 	m.chooseIP(m.pathways())
 	own, addrs := m.roster.ownAdvert(), m.Addrs()
 	same := slices.Equal(slices.Sorted(slices.Values(own.Addrs)), slices.Sorted(slices.Values(addrs))) &&
 		ipc.HostIn(own.Addrs) == ipc.HostIn(addrs) && slices.Equal(own.Relays, m.host.OwnRelays())
-	if !m.cfg.Client && (!same || m.letsRest(addrs) != own.Rests) {
+	if !m.cfg.Client && (!same || m.allowsIdle(addrs) != own.AllowsIdle) {
 		m.Advertise(false)
 	}
 }
 
-// letsRest reports whether this peer lets its links rest. For that, others must be able to dial it, or to have it
+// allowsIdle reports whether this peer lets its links go idle. For that, others must be able to dial it, or to have it
 // call back.
-func (m *Mesh) letsRest(addrs []string) bool {
+func (m *Mesh) allowsIdle(addrs []string) bool {
 	if m.cfg.Client {
 		return m.stays.Load()
 	}
@@ -179,7 +179,7 @@ func (m *Mesh) Incarnation() uint64 {
 
 // Leave tells the cluster that this peer stops, so that nobody waits to find it dead. The broadcast may
 // still be on its way when the connections close, so linked peers also confirm the goodbye. A client
-// says it too: otherwise every command would leave a silent member behind, which recovery waits for.
+// says it too: otherwise every command would leave an unreachable member behind, which recovery waits for.
 func (m *Mesh) Leave() {
 	if m == nil || m.reads {
 		return

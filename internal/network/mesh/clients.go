@@ -14,7 +14,7 @@ import (
 
 // In a large cluster a client too keeps connections only to its neighbours: the peers next to its place on the rings.
 // It does not stand on the rings itself, so no peer chooses it. At first only the peers that it dials know of it, which
-// is enough for a command. A client that stays announces itself, and then every peer has a resting link to it. Nobody
+// is enough for a command. A client that stays announces itself, and then every peer has an idle link to it. Nobody
 // can dial it, so a peer wakes that link by asking an anchor to have it call back. Anchors are two of the client's
 // neighbours, which its advert names.
 
@@ -38,9 +38,9 @@ func (m *Mesh) announceIfStaying(now time.Time) {
 	}
 	w := m.roster
 	w.mu.Lock()
-	restsLinks, joined := w.neighbours != nil, w.firstUp
+	idlesLinks, joined := w.neighbours != nil, w.firstUp
 	w.mu.Unlock()
-	stays := m.stays.Load() || restsLinks && (now.Sub(joined) >= staysAfter || m.cfg.Handler.HasJobs())
+	stays := m.stays.Load() || idlesLinks && (now.Sub(joined) >= staysAfter || m.cfg.Handler.HasJobs())
 	if stays && w.chooseAnchors() {
 		m.stays.Store(true)
 		m.Advertise(false)
@@ -78,13 +78,13 @@ func (w *roster) addKeyHolder() {
 // isAnnounced reports whether all peers are told of this member, and of its goodbye.
 func (m *Mesh) isAnnounced() bool { return !m.cfg.Client || m.stays.Load() }
 
-// callsBack reports whether another member is a client whose link to this one may rest. It dials only peers that stand
-// on the rings. The mutex is held.
+// callsBack reports whether another member is a client whose link to this one may go idle. It dials only peers that
+// stand on the rings. The mutex is held.
 func (w *roster) callsBack(o *otherPeer) bool {
-	return o.advert.Client != nil && o.letsRest() && !w.m.cfg.Client && w.own.Rests
+	return o.advert.Client != nil && o.allowsIdle() && !w.m.cfg.Client && w.own.AllowsIdle
 }
 
-// CallBack implements link.Rester. It returns when the client has been asked.
+// CallBack implements link.IdlePolicy. It returns when the client has been asked.
 func (h *linkHandler) CallBack(ctx context.Context, client string) error {
 	m := (*Mesh)(h)
 	c := h.roster.clientAdvert(client)
@@ -122,7 +122,7 @@ func (m *Mesh) answerCallBack(ctx context.Context, q *Question) ([]byte, error) 
 	case err != nil:
 	case ask.Client == m.id:
 		m.redial(ask.Peer)
-	case m.Rests(ask.Client):
+	case m.IsIdle(ask.Client):
 		err = fmt.Errorf("it has no connection to client %s", ask.Client)
 	default:
 		err = m.Ask(ctx, ask.Client, wire.OpCallBack, &wire.CallBackAsk{Client: ask.Client, Peer: q.From}, &struct{}{})
@@ -130,7 +130,7 @@ func (m *Mesh) answerCallBack(ctx context.Context, q *Question) ([]byte, error) 
 	return wire.Encoded(struct{}{}), err
 }
 
-// redial dials a peer that is known to run, whether its link rests or has ended.
+// redial dials a peer that is known to run, whether its link is idle or has ended.
 func (m *Mesh) redial(id string) {
 	if m.IsLinked(id) {
 		m.Links.Wake(id)
@@ -152,7 +152,7 @@ func (w *roster) clientAdvert(id string) *gossip.Client {
 // UserOf returns the user of a member. A client that has had no connection here is taken at its word: its link ends
 // at the first handshake if that is false.
 func (m *Mesh) UserOf(id string) string {
-	if c := m.roster.clientAdvert(id); c != nil && m.Rests(id) {
+	if c := m.roster.clientAdvert(id); c != nil && m.IsIdle(id) {
 		return c.User
 	}
 	return m.CallerAt(id).User()

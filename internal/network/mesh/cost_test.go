@@ -82,7 +82,8 @@ func newIdentity(t testing.TB) (crypto.PrivKey, string) {
 func (c crowd) newcomer() *gossip.Advert {
 	_, id := newIdentity(c.t)
 	return &gossip.Advert{
-		Peer: id, Incarnation: 1, Rests: true, Wire: wireVersions, Addrs: []string{"/ip4/127.0.0.1/tcp/1/p2p/" + id},
+		Peer: id, Incarnation: 1, AllowsIdle: true, Wire: wireVersions,
+		Addrs: []string{"/ip4/127.0.0.1/tcp/1/p2p/" + id},
 	}
 }
 
@@ -106,7 +107,7 @@ func (c crowd) hear(a *gossip.Advert) {
 // connectOne lets a link have a connection, as those to neighbours do.
 func (c crowd) connectOne() {
 	for id := range c.m.roster.neighbours {
-		c.m.roster.linked[id].rests = false
+		c.m.roster.linked[id].isIdle = false
 		c.m.roster.reindex(id)
 		return
 	}

@@ -27,15 +27,15 @@ const (
 
 // target is a peer that is dialled whenever there is no link to it.
 type target struct {
-	// configured are the addresses that the user gave. A peer that has any is never given up.
+	// configured are the addresses that the user gave. A peer that has any is always dialled again.
 	configured []string
 	// addrs are the addresses that the peer has announced itself.
 	addrs []string
 	// until is when dialling stops. It has no effect on a peer that is configured, linked or awaited.
 	until time.Time
-	// awaited says that the peer is silent and its grace period is running, so it is dialled often.
+	// awaited says that the peer is unreachable and its grace period is running, so it is dialled often.
 	awaited bool
-	// released says that a configured peer is not dialled for now, because its link may rest.
+	// released says that a configured peer is not dialled for now, because its link may go idle.
 	released bool
 }
 
@@ -150,7 +150,7 @@ func (s *dialer) keep(id string, p *target) {
 	}
 }
 
-// release stops dialling a peer whose link may rest.
+// release stops dialling a peer whose link may go idle.
 func (s *dialer) release(id string, p *target) {
 	if !p.released {
 		p.released, p.awaited = true, false
@@ -162,7 +162,7 @@ func (s *dialer) release(id string, p *target) {
 	}
 }
 
-// review chooses the neighbours, starts dialling them, and gives the other peers resting links. It also updates the
+// review chooses the neighbours, starts dialling them, and gives the other peers idle links. It also updates the
 // grace period and the DHT. It looks only at the peers that have changed.
 func (s *dialer) review(now time.Time) {
 	w := s.m.roster
@@ -186,7 +186,7 @@ func (s *dialer) review(now time.Time) {
 }
 
 // reconcile brings the set of dialled peers in line with the roster. It stops dialling peers that are long gone or are
-// no neighbours, and has silent ones dialled often during their grace period.
+// no neighbours, and has unreachable ones dialled often during their grace period.
 func (s *dialer) reconcile(now time.Time) {
 	w := s.m.roster
 	if w.hasChanged() {
@@ -195,7 +195,7 @@ func (s *dialer) reconcile(now time.Time) {
 	w.followUp(now)
 	s.m.announceIfStaying(now)
 	for id, p := range s.kept {
-		if w.mayRest(id) {
+		if w.mayGoIdle(id) {
 			s.release(id, p)
 			continue
 		}

@@ -6,21 +6,21 @@
 //
 // The core is the scheduler's state machine (package sched), and its table is its record of which peers are present. An
 // advert is a peer's signed description of itself: its addresses, resources and labels. An incarnation is a number that
-// identifies one run of a peer's process, and rises with each start. A link rests when it has closed its connection but
-// still counts as up; the next message wakes it by a dial. A rumour is a broadcast that some peer is dead. A word is
-// the declaration of a cloud provider or a person that a peer is gone for good. A bridge is a short-lived client
-// through which a command or a program reaches a cluster. The grace period is how long the cluster waits for a silent
-// peer.
+// identifies one run of a peer's process, and rises with each start. A link is idle when it has closed its connection
+// but still counts as up; the next message wakes it by a dial. A rumour is a broadcast that some peer is dead. A death
+// notice is the declaration of a cloud provider or a person that a peer is gone for good. A bridge is a short-lived
+// client through which a command or a program reaches a cluster. The grace period is how long the cluster waits for an
+// unreachable peer.
 //
 // # Evidence of who is gone
 //
-// The core's table decides who is silent, has left or is given up. The mesh supplies the evidence,
-// and reads the table to list peers and to dial the silent ones (presence.go).
+// The core's table decides who is unreachable, has left or is declared dead. The mesh supplies the evidence,
+// and reads the table to list peers and to dial the unreachable ones (presence.go).
 //
 // Each peer judges the peers it has links to, by itself (package gossip). After a silence it pings.
 // Then it suspects the peer and asks three others, who can delay the verdict if they still hear it.
 // A peer whose link broke has 1.5 s to come back. After that it is suspect, and still waited for.
-// Goodbyes, and the word of a provider or a person, also travel from peer to peer (words.go).
+// Goodbyes, and the death notices of providers and people, also travel from peer to peer (notices.go).
 //
 // A killed process is found sooner (probe.go). When a link breaks, the mesh dials the addresses at
 // which it has seen that peer accept connections. If the machine refuses there, the peer is dead
@@ -28,10 +28,10 @@
 // relay. A paused peer refuses nothing. A firewall can refuse too, so a detached job takes only a
 // goodbye as proof that a process has ended.
 //
-// In a large cluster most links rest (neighbours.go), and nobody watches those. Their peers' deaths
+// In a large cluster most links are idle (neighbours.go), and nobody watches those. Their peers' deaths
 // arrive as rumours, which are believed unless they are refuted (rumours.go). A question to many of them
 // travels along a tree of neighbours (survey.go), and a client calls back when it is wanted (clients.go).
-// No timer walks the resting links: the roster keeps an index of what timers ask (index.go).
+// No timer walks the idle links: the roster keeps an index of what timers ask (index.go).
 // An overloaded peer slows what can wait (strain.go).
 //
 // # Roles
@@ -44,13 +44,13 @@
 //
 // A member that cannot dial a peer goes through one that is connected to both, and then tries for a direct connection
 // (internal/network/host). The mesh says who may relay and whom it is worth seeking (relays.go). A peer that cannot
-// dial back another keeps their connection open, and the other advertises it as its relay. So resting links can wake
+// dial back another keeps their connection open, and the other advertises it as its relay. So idle links can wake
 // too.
 //
 // # How news spreads
 //
 // Adverts, rumours, goodbyes and revocations go by pubsub, which drops messages in silence. So
-// neighbours also compare what they know, and repair the gaps. A word goes from each peer to the
+// neighbours also compare what they know, and repair the gaps. A death notice goes from each peer to the
 // connected ones, because only a handshake proves a role. Loads change too often for pubsub, where
 // every message reaches every peer, and travel in digests.
 //

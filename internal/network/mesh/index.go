@@ -3,11 +3,11 @@ package mesh
 // index has what timers ask of the roster, so that none of them walks all peers. Each of its sets has only peers of
 // roster.others or roster.linked, which bound it. The roster's mutex guards it.
 type index struct {
-	// rings has the peers that run and let their links rest.
+	// rings has the peers that run and let their links go idle.
 	rings *ringSet
 	// votes has what the linked peers say of the grace period.
 	votes graceVotes
-	// connected has the linked members whose links do not rest.
+	// connected has the linked members whose links are not idle.
 	connected map[string]bool
 	// keyHolders has the running peers that renew certificates.
 	keyHolders map[string]bool
@@ -35,7 +35,7 @@ func (w *roster) reindex(id string) {
 	if o != nil && l != nil && l.isPeer {
 		w.index.votes.cast(id, graceVote{grace: o.advert.Grace, isSetting: o.advert.SetsGrace})
 	}
-	include(w.index.connected, id, l != nil && !l.rests)
+	include(w.index.connected, id, l != nil && !l.isIdle)
 	include(w.index.keyHolders, id, o != nil && o.advert.Renews && (l != nil || o.isHearsay()))
 	include(w.index.peers, id, o != nil && (o.standsOnRings() || len(o.advert.Totals) > 0))
 	include(w.index.died, id, o != nil && o.isDead())

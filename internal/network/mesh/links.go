@@ -22,7 +22,7 @@ func (m *Mesh) newLinks() (*link.Mesh, error) {
 		Host: m.host, Hello: m.hello(), Release: m.cfg.Advert.Version, Handler: (*linkHandler)(m), Admit: m.admit,
 		Bulk:       func(peer string, s network.Stream) { m.serveBulk(peer, s) },
 		DialFailed: m.roster.dialFailed, Registerer: m.cfg.Registerer, Logger: m.log,
-		Rest: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured, Arriving: m.roster.markHeard,
+		Idling: (*linkHandler)(m), Strain: m.roster.strain, Measured: m.linkMeasured, Arriving: m.roster.markHeard,
 	}
 	if m.cfg.Host.Transport == nil { // a simulated network has no sockets
 		cfg.DialLane = m.membership.DialLane
@@ -51,7 +51,7 @@ func (m *Mesh) admit(c network.Conn) error {
 	return nil
 }
 
-// linkHandler implements link.Handler and link.Rester.
+// linkHandler implements link.Handler and link.IdlePolicy.
 type linkHandler Mesh
 
 // Up registers a newly linked peer and what it offers.

@@ -73,7 +73,7 @@ func compareMembers(x, y ipc.MemberRow) int {
 	return cmp.Or(cmp.Compare(x.PeerID, y.PeerID), cmp.Compare(x.Token, y.Token))
 }
 
-// AllMembers is Members with the peers whose links rest. Each of those describes itself.
+// AllMembers is Members with the peers whose links are idle. Each of those describes itself.
 func (m *Mesh) AllMembers(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
 	rows, err := m.Members()
 	if err != nil {
@@ -83,7 +83,7 @@ func (m *Mesh) AllMembers(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error)
 	for i := range rows.Rows {
 		listed[rows.Rows[i].PeerID] = true
 	}
-	resting := slices.DeleteFunc(m.Linked(), func(id string) bool { return listed[id] || !m.Rests(id) })
+	idle := slices.DeleteFunc(m.Linked(), func(id string) bool { return listed[id] || !m.IsIdle(id) })
 	take := func(id string, body []byte) error {
 		var theirs ipc.Rows[ipc.MemberRow]
 		if err := ipc.Unmarshal(body, &theirs); err != nil {
@@ -97,11 +97,11 @@ func (m *Mesh) AllMembers(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error)
 		rows.Rows = append(rows.Rows, theirs.Rows[at])
 		return nil
 	}
-	errs := m.AskEach(ctx, resting, wire.OpLook, ipc.Marshal(&ipc.Query{Op: ipc.QueryMembers}), settleWait, take)
+	errs := m.AskEach(ctx, idle, wire.OpLook, ipc.Marshal(&ipc.Query{Op: ipc.QueryMembers}), settleWait, take)
 
 	missing := slices.Sorted(maps.Keys(errs))
-	rows.Peers.Asked += len(resting)
-	rows.Peers.Answered += len(resting) - len(missing)
+	rows.Peers.Asked += len(idle)
+	rows.Peers.Answered += len(idle) - len(missing)
 	rows.Peers.Missing = missing[:min(len(missing), ipc.MaxMissing)]
 	slices.SortFunc(rows.Rows, compareMembers)
 	rows.Total = len(rows.Rows)
@@ -200,7 +200,7 @@ func (m *Mesh) Renew(ctx context.Context) (*ipc.Rows[ipc.MemberRow], error) {
 }
 
 // connectAll dials each running peer that has no connection. The keeper renews whom this peer has dialled. A failed
-// dial ends no resting link: the list of members shows that the peer was not renewed.
+// dial ends no idle link: the list of members shows that the peer was not renewed.
 func (m *Mesh) connectAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, connectAllWait)
 	defer cancel()

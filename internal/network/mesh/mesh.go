@@ -92,7 +92,7 @@ type Handler interface {
 	HasJobs() bool
 	// Owners lists the other peers whose jobs are open here.
 	Owners() []string
-	// Needs reports whether work depends on a peer, so that its link may not rest.
+	// Needs reports whether work depends on a peer, so that its link may not go idle.
 	Needs(peer string) bool
 	// GraceChanged takes the grace period that the cluster has agreed on.
 	GraceChanged(grace time.Duration)

@@ -19,7 +19,7 @@ func (m *Mesh) metrics(s scrape.Sink) {
 		state, _ := p.Describe()
 		table[state]++
 	}
-	for state := msg.Silent; state <= msg.GivenUp; state++ {
+	for state := msg.Unreachable; state <= msg.DeclaredDead; state++ {
 		s.Gauge("presence", "Known peers and clients, by presence state.",
 			float64(table[state.String()]), "state", state.String())
 	}

@@ -14,7 +14,7 @@ import (
 // In a cluster that is larger than Config.FullMesh, a peer keeps connections only to its neighbours. All peers
 // stand on a few rings, each in another order, and its neighbours are those next to it. So both sides choose
 // each other without a message, and a newcomer changes only two links of each ring. Its links to the other
-// peers rest (package link): the core takes them to be up, and they are dialled when it sends something.
+// peers are idle (package link): the core takes them to be up, and they are dialled when it sends something.
 
 // DefaultFullMesh is the default of Config.FullMesh.
 const DefaultFullMesh = model.DefaultFullMesh
@@ -25,13 +25,13 @@ func (m *Mesh) fullMesh() model.FullMesh { return model.FullMesh(m.cfg.FullMesh)
 // cut off from most of the cluster.
 const cutOffWithin = 40 * time.Second
 
-// letsRest reports whether a member may count as linked without a connection. One of another version may not, since
+// allowsIdle reports whether a member may count as linked without a connection. One of another version may not, since
 // only a handshake would refuse it.
-func (o *otherPeer) letsRest() bool { return o.advert.Rests && o.advert.Wire == wireVersions }
+func (o *otherPeer) allowsIdle() bool { return o.advert.AllowsIdle && o.advert.Wire == wireVersions }
 
-// standsOnRings reports whether a member is a peer that lets its links rest, and that others can dial.
+// standsOnRings reports whether a member is a peer that lets its links go idle, and that others can dial.
 func (o *otherPeer) standsOnRings() bool {
-	return o.letsRest() && len(o.advert.Addrs) > 0 && o.advert.Client == nil
+	return o.allowsIdle() && len(o.advert.Addrs) > 0 && o.advert.Client == nil
 }
 
 // hasChanged reports whether a peer has come, gone or changed since the last call of choose.
@@ -42,7 +42,7 @@ func (w *roster) hasChanged() bool {
 }
 
 // choose picks the neighbours anew. It returns the peers to review: those that have changed or become neighbours, or
-// all if that is asked for. unmet are those of them that are known only from gossip, and should get a resting link.
+// all if that is asked for. unmet are those of them that are known only from gossip, and should get an idle link.
 // In a small cluster every peer is a neighbour.
 func (w *roster) choose(all bool) (changed, unmet []string) {
 	w.mu.Lock()
@@ -66,8 +66,8 @@ func (w *roster) choose(all bool) (changed, unmet []string) {
 	for id := range due {
 		changed = append(changed, id)
 		o := w.others[id]
-		canRest := o != nil && (w.neighbours != nil && o.standsOnRings() || w.callsBack(o))
-		if canRest && w.linked[id] == nil && o.isHearsay() {
+		canGoIdle := o != nil && (w.neighbours != nil && o.standsOnRings() || w.callsBack(o))
+		if canGoIdle && w.linked[id] == nil && o.isHearsay() {
 			unmet = append(unmet, id)
 		}
 	}
@@ -79,12 +79,14 @@ func (w *roster) hasNeighbours() bool {
 	if w.m.cfg.Client { // It is not on the rings, and so does not count.
 		return w.m.fullMesh().IsLarge(len(w.index.rings.places)-1) && !w.m.reads
 	}
-	return w.m.fullMesh().IsLarge(len(w.index.rings.places)) && w.own.Rests
+	return w.m.fullMesh().IsLarge(len(w.index.rings.places)) && w.own.AllowsIdle
 }
 
 // isLarge reports whether the cluster is too large for a full mesh, here or at other peers. The dead count while they
 // are listed: an overload may leave this peer so few links that the cluster looks small. The mutex is held.
-func (w *roster) isLarge() bool { return w.m.fullMesh().IsLarge(len(w.index.peers)) || w.resting() > 0 }
+func (w *roster) isLarge() bool {
+	return w.m.fullMesh().IsLarge(len(w.index.peers)) || w.idleLinks() > 0
+}
 
 // IsLarge reports whether the cluster is too large for every peer to be connected to every other.
 func (m *Mesh) IsLarge() bool {
@@ -93,17 +95,17 @@ func (m *Mesh) IsLarge() bool {
 	return m.roster.isLarge()
 }
 
-// resting counts the links that rest. The mutex is held.
-func (w *roster) resting() int { return len(w.linked) - len(w.index.connected) }
+// idleLinks counts the links that are idle. The mutex is held.
+func (w *roster) idleLinks() int { return len(w.linked) - len(w.index.connected) }
 
-// Resting counts the links that rest. It is 0 in a small cluster.
-func (m *Mesh) Resting() int {
+// IdleLinks counts the links that are idle. It is 0 in a small cluster.
+func (m *Mesh) IdleLinks() int {
 	if m == nil {
 		return 0
 	}
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()
-	return m.roster.resting()
+	return m.roster.idleLinks()
 }
 
 // hasTurn decides at random whether this peer makes a periodic dial that any peer could make for the cluster. In a
@@ -123,14 +125,14 @@ func (w *roster) isNeighbour(id string) bool {
 	return w.neighbours == nil || w.neighbours[id] || o == nil || !o.standsOnRings()
 }
 
-// mayRest reports whether a peer has a link, and is no neighbour.
-func (w *roster) mayRest(id string) bool {
+// mayGoIdle reports whether a peer has a link, and is no neighbour.
+func (w *roster) mayGoIdle(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.linked[id] != nil && !w.isNeighbour(id)
 }
 
-// assume gives a resting link to a peer that is known only from gossip, and tells the Handler that it is up. Nothing is
+// assume gives an idle link to a peer that is known only from gossip, and tells the Handler that it is up. Nothing is
 // dialled.
 func (w *roster) assume(id string) {
 	w.mu.Lock()
@@ -142,7 +144,7 @@ func (w *roster) assume(id string) {
 	a := o.advert
 	w.mu.Unlock()
 	role := roleIn(a.Client)
-	l := &linkedPeer{isPeer: role == member.RolePeer, rests: true, incarnation: a.Incarnation}
+	l := &linkedPeer{isPeer: role == member.RolePeer, isIdle: true, incarnation: a.Incarnation}
 	done := w.m.Links.Assume(id, a.Incarnation, func() {
 		w.mu.Lock()
 		w.linked[id] = l
@@ -150,9 +152,9 @@ func (w *roster) assume(id string) {
 		w.reindex(id)
 		changed := o.advert != a || o.isAccused()
 		w.mu.Unlock()
-		w.rests(id)
+		w.markIdle(id)
 		up := upOf(a)
-		up.Resting = true
+		up.IdleLink = true
 		w.m.cfg.Handler.LinkUp(id, role, up)
 		if changed {
 			w.offerAnew(id)
@@ -165,7 +167,7 @@ func (w *roster) assume(id string) {
 	}
 }
 
-// offerAnew tells the core what a linked peer offers now. A resting link to an earlier run of it ends.
+// offerAnew tells the core what a linked peer offers now. An idle link to an earlier run of it ends.
 func (w *roster) offerAnew(id string) {
 	w.offering.Lock()
 	defer w.offering.Unlock()
@@ -176,9 +178,9 @@ func (w *roster) offerAnew(id string) {
 		return
 	}
 	up := upOf(o.advert)
-	up.Resting = l.rests
-	up.Doubted = l.rests && o.isAccused()
-	restarted := l.rests && l.incarnation != o.advert.Incarnation
+	up.IdleLink = l.isIdle
+	up.Doubted = l.isIdle && o.isAccused()
+	restarted := l.isIdle && l.incarnation != o.advert.Incarnation
 	w.mu.Unlock()
 	if restarted {
 		w.m.Drop(id, "it has restarted")
@@ -188,7 +190,7 @@ func (w *roster) offerAnew(id string) {
 }
 
 // lostNeighbour records the end of a neighbour's link. Many such losses in a short time suggest a partition, with too
-// few peers on this side to spread rumours about the rest. All resting links are then checked by a dial. Under strain
+// few peers on this side to spread rumours about the rest. All idle links are then checked by a dial. Under strain
 // the losses say little while others are still connected, and those dials would add to them. The caller holds the
 // mutex.
 func (w *roster) lostNeighbour(now time.Time) {
@@ -203,7 +205,7 @@ func (w *roster) lostNeighbour(now time.Time) {
 	}
 	w.losses = nil
 	for id, l := range w.linked {
-		if l.rests {
+		if l.isIdle {
 			w.checks[id] = now
 		}
 	}
@@ -225,7 +227,7 @@ func (m *Mesh) visitKeyHolder(now time.Time) {
 	m.Links.Wake(holder)
 }
 
-// Connected lists the peers whose links do not rest, sorted.
+// Connected lists the peers whose links are not idle, sorted.
 func (m *Mesh) Connected() []string {
 	if m == nil {
 		return nil
@@ -235,17 +237,17 @@ func (m *Mesh) Connected() []string {
 	return slices.Sorted(maps.Keys(m.roster.index.connected))
 }
 
-// Rests reports whether a message to a linked peer has to wait for a dial.
-func (m *Mesh) Rests(peer string) bool {
+// IsIdle reports whether a message to a linked peer has to wait for a dial.
+func (m *Mesh) IsIdle(peer string) bool {
 	m.roster.mu.Lock()
 	defer m.roster.mu.Unlock()
 	l := m.roster.linked[peer]
-	return l != nil && l.rests
+	return l != nil && l.isIdle
 }
 
-// Needs implements link.Rester.
+// Needs implements link.IdlePolicy.
 func (h *linkHandler) Needs(peer string) bool {
-	return !h.roster.mayRest(peer) || h.roster.isHidden(peer) || !(*Mesh)(h).isAsAdvertised(peer) ||
+	return !h.roster.mayGoIdle(peer) || h.roster.isHidden(peer) || !(*Mesh)(h).isAsAdvertised(peer) ||
 		h.cfg.Handler.Needs(peer)
 }
 
@@ -255,7 +257,7 @@ func (m *Mesh) isAsAdvertised(id string) bool {
 	return m.RoleOf(id) == roleIn(c) && (c == nil || c.User == m.CallerAt(id).User())
 }
 
-// Addrs implements link.Rester.
+// Addrs implements link.IdlePolicy.
 func (h *linkHandler) Addrs(peer string) []string {
 	h.roster.mu.Lock()
 	defer h.roster.mu.Unlock()
@@ -265,25 +267,25 @@ func (h *linkHandler) Addrs(peer string) []string {
 	return nil
 }
 
-// Resumes implements link.Rester. An advert does not prove a role, so nothing is sent before the handshake has.
+// Resumes implements link.IdlePolicy. An advert does not prove a role, so nothing is sent before the handshake has.
 func (h *linkHandler) Resumes(peer string, hello link.Hello) bool {
 	m := (*Mesh)(h)
 	_, err := advertIn(peer, &hello)
 	return err == nil && m.isAsAdvertised(peer)
 }
 
-// Rested implements link.Rester.
-func (h *linkHandler) Rested(peer string) {
+// WentIdle implements link.IdlePolicy.
+func (h *linkHandler) WentIdle(peer string) {
 	w := h.roster
 	w.mu.Lock()
-	w.linked[peer].rests = true
+	w.linked[peer].isIdle = true
 	w.reindex(peer)
 	w.mu.Unlock()
-	w.rests(peer)
+	w.markIdle(peer)
 	w.offerAnew(peer)
 }
 
-// Woke implements link.Rester.
+// Woke implements link.IdlePolicy.
 func (h *linkHandler) Woke(peer string, hello link.Hello) {
 	if _, err := h.roster.up(peer, (*Mesh)(h).RoleOf(peer), &hello); err != nil {
 		(*Mesh)(h).Drop(peer, err.Error())

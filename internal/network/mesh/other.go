@@ -32,7 +32,7 @@ type otherPeer struct {
 type peerState uint8
 
 const (
-	stateHearsay   peerState = iota // Only gossip knows of it. It may get a resting link without a dial.
+	stateHearsay   peerState = iota // Only gossip knows of it. It may get an idle link without a dial.
 	stateMet                        // It has or has had a link. Only a dial gives it another.
 	stateSuspected                  // It is met, and late for the failure detector.
 	stateLeaving                    // It has said goodbye, and its link has not ended yet.
@@ -47,7 +47,7 @@ type peerEvent uint8
 const (
 	onNewRun    peerEvent = iota // an advert of a later run
 	onAdvert                     // an advert of the same run
-	onAssumed                    // a resting link that begins without a dial
+	onAssumed                    // an idle link that begins without a dial
 	onAlive                      // the failure detector's verdict
 	onSuspected                  // likewise
 	onDropped                    // its verdict of death, or gossip has forgotten the member
@@ -94,13 +94,13 @@ func (o *otherPeer) isHearsay() bool { return o.state == stateHearsay }
 
 func (o *otherPeer) saidGoodbye() bool { return o.state == stateLeaving || o.state == stateLeft }
 
-// doubt is a step from a resting link that nobody questions to its end. rumours.go has the way.
+// doubt is a step from an idle link that nobody questions to its end. rumours.go has the way.
 type doubt uint8
 
 const (
 	doubtNone     doubt = iota
 	doubtChecked        // The link is dialled only to see whether its peer lives.
-	doubtAccused        // A rumour says that the peer is dead, or it has said goodbye over the resting link.
+	doubtAccused        // A rumour says that the peer is dead, or it has said goodbye over the idle link.
 	doubtBelieved       // It has not refuted the rumour, so the link ends without a dial.
 )
 
@@ -108,7 +108,7 @@ func (o *otherPeer) isAccused() bool { return o.doubt >= doubtAccused }
 
 // lastLink is what is kept of a link that has ended.
 type lastLink struct {
-	// byRumour says that the link was resting, and ended in doubt. Nothing depended on it, so the peer is dialled again
+	// byRumour says that the link was idle, and ended in doubt. Nothing depended on it, so the peer is dialled again
 	// only when others have news of it.
 	byRumour bool
 	// spare says that it ended in a large cluster, while this peer did not need it.

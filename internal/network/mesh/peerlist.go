@@ -113,9 +113,9 @@ func (w *roster) unconnected() (out []dialable) {
 	return out
 }
 
-// redialsOften reports whether a silent peer is worth a dial twice a second. One that was lost by a rumour is not: if
-// all who heard it did that, a large cluster would do little else. Nor is a spare link worth it under strain, or when
-// the peer's machine refuses.
+// redialsOften reports whether an unreachable peer is worth a dial twice a second. One that was lost by a rumour is
+// not: if all who heard it did that, a large cluster would do little else. Nor is a spare link worth it under strain,
+// or when the peer's machine refuses.
 func (w *roster) redialsOften(id string) bool {
 	isCostly := w.strain() > 1 || w.m.IsGone(id)
 	w.mu.Lock()
@@ -208,7 +208,7 @@ func (w *roster) advertised() (rows []ipc.NodeRow) {
 		}
 		r := rowOf(o.advert)
 		r.Hostname, r.Alive, r.State, r.Presence = o.hostName(), w.linked[id] != nil, "ALIVE", msg.Linked.String()
-		isRumoured := r.Alive && w.linked[id].rests && o.isAccused()
+		isRumoured := r.Alive && w.linked[id].isIdle && o.isAccused()
 		if o.state == stateSuspected || o.isDead() || isRumoured {
 			r.State = "SUSPECTED"
 		}
@@ -267,19 +267,19 @@ func (m *Mesh) DescribeLinks(r *ipc.NodeRow) {
 	}
 	slices.SortFunc(r.Links, func(a, b ipc.LinkRow) int { return strings.Compare(a.PeerID, b.PeerID) })
 	r.Advice = append(r.Advice, m.adviceOnRelays(r.Links)...)
-	m.roster.describeResting(r)
+	m.roster.describeIdle(r)
 }
 
 // maxLostListed bounds NodeRow.Lost.
 const maxLostListed = 16
 
-// describeResting counts the resting links in this peer's row. If there are any, it names the peers that it has lost
+// describeIdle counts the idle links in this peer's row. If there are any, it names the peers that it has lost
 // by its own evidence, the latest first.
-func (w *roster) describeResting(r *ipc.NodeRow) {
+func (w *roster) describeIdle(r *ipc.NodeRow) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.Resting = w.resting()
-	if r.Resting == 0 {
+	r.IdleLinks = w.idleLinks()
+	if r.IdleLinks == 0 {
 		return
 	}
 	for id := range w.index.died {

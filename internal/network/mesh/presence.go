@@ -30,9 +30,9 @@ func (m *Mesh) Recall() {
 func (p *knownPeer) evidence() *msg.PeerDead {
 	switch {
 	case !p.ForGood.IsZero():
-		return goneByWord(p.Peer, p.word())
+		return goneByNotice(p.Peer, p.notice())
 	case p.Left:
-		return &msg.PeerDead{Peer: p.Peer, Incarnation: p.Incarnation, Word: msg.ProofGoodbye, Reason: "it left"}
+		return &msg.PeerDead{Peer: p.Peer, Incarnation: p.Incarnation, Notice: msg.ProofGoodbye, Reason: "it left"}
 	}
 	return &msg.PeerDead{Peer: p.Peer, Incarnation: p.Incarnation}
 }
@@ -54,7 +54,7 @@ func (m *Mesh) enterUnmet(now time.Time) {
 	}
 }
 
-// isAwaited reports whether a peer is silent, and its grace period runs.
+// isAwaited reports whether a peer is unreachable, and its grace period runs.
 func (m *Mesh) isAwaited(id string) bool {
 	p := m.cfg.Handler.Presence(id)
 	return p.WaitedFor() && !p.Since.IsZero() && !p.TookLeave

@@ -208,7 +208,7 @@ func (m *Mesh) refuses(ctx context.Context, p peer.ID, listenAddrs []ma.Multiadd
 	return false
 }
 
-// dialFailed notices when a peer that was given up for its silence begins to refuse connections, as one does
+// dialFailed notices when a peer that was declared dead for its silence begins to refuse connections, as one does
 // that is killed while frozen. Its actors are waited for until then.
 func (w *roster) dialFailed(id string, err error) {
 	w.mu.Lock()

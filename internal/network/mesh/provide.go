@@ -13,7 +13,7 @@ import (
 // maxProvided bounds the objects that this peer announces in the DHT.
 const maxProvided = 32_768
 
-// provideAfter is how long an object exists before it is announced, where links rest. An announcement dials a dozen
+// provideAfter is how long an object exists before it is announced, where links are idle. An announcement dials a dozen
 // peers there, and most objects are freed sooner. The owner knows the holders anyway.
 const provideAfter = 30 * time.Second
 

@@ -86,7 +86,7 @@ func (v *relayView) Addrs(p peer.ID) []ma.Multiaddr {
 func (v *relayView) IsStrained() bool { return v.roster.strain() > 1 }
 
 // checkDialBack finds out whether a peer that has dialled this one could be dialled in turn. likely are its addresses
-// with the IP that it came from. If it cannot, their link never rests, and this peer offers to be its relay.
+// with the IP that it came from. If it cannot, their link never goes idle, and this peer offers to be its relay.
 func (w *roster) checkDialBack(id string, l *linkedPeer, likely []ma.Multiaddr) {
 	if len(likely) > 0 {
 		w.tryAddrs(l, likely)

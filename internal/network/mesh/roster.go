@@ -47,7 +47,7 @@ type roster struct {
 	mu sync.Mutex // guards all below
 	// own is this peer's latest signed advert.
 	own gossip.Advert
-	// linked has the peers and clients whose link is up or resting, by peer ID. Readers are not among them.
+	// linked has the peers and clients whose link is up or idle, by peer ID. Readers are not among them.
 	linked map[string]*linkedPeer
 	absent map[string]*absence // peers that lost their link and are being probed
 	// others has every other member that is known, with or without a link.
@@ -68,7 +68,7 @@ type roster struct {
 	firstUp time.Time
 	grace   time.Duration // the cluster's grace period; 0 is the default
 
-	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may rest, and
+	// neighbours is the set of peers that are next to this one on the rings. It is nil while no link may go idle, and
 	// every peer is then a neighbour.
 	neighbours map[string]bool
 	// anchors are the neighbours that this member names in its advert, if it is a client that stays.
@@ -91,8 +91,8 @@ type linkedPeer struct {
 	isPeer bool
 	// hidden says that the peer has dialled this one, and cannot be dialled in turn.
 	hidden bool
-	// rests says that the link has no connection at present.
-	rests bool
+	// isIdle says that the link has no connection at present.
+	isIdle bool
 	// incarnation is the run of the peer that the link leads to.
 	incarnation uint64
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/raygo/raygo/internal/network/wire"
 )
 
-// Nobody watches a resting link. So a peer that finds another dead tells the cluster. That rumour only takes
-// the other out of placement, and a new advert refutes it. If none comes, the resting links to that peer end
+// Nobody watches an idle link. So a peer that finds another dead tells the cluster. That rumour only takes
+// the other out of placement, and a new advert refutes it. If none comes, the idle links to that peer end
 // without a dial. Nothing depends on them: a link that is in use ends only by this peer's own evidence.
 //
 // A link that ended so begins again without a dial, by a late refutation or other news of its peer. Otherwise each peer
@@ -29,10 +29,10 @@ const (
 	lastLoadsFor = 10 * time.Second
 )
 
-// rests tells the failure detector that a peer's link rests, so that it stops watching the peer.
-func (w *roster) rests(id string) { w.tell(&gossip.LinkRests{Peer: id}) }
+// markIdle tells the failure detector that a peer's link is idle, so that it stops watching the peer.
+func (w *roster) markIdle(id string) { w.tell(&gossip.LinkIdle{Peer: id}) }
 
-// check dials the peer of a resting link, to see whether it lives. It leaves one alone that still has time to refute a
+// check dials the peer of an idle link, to see whether it lives. It leaves one alone that still has time to refute a
 // rumour.
 func (w *roster) check(id string) {
 	w.mu.Lock()
@@ -47,13 +47,13 @@ func (w *roster) check(id string) {
 }
 
 // mayRevive reports whether hearsay may give a dead peer a new link. If it could again and again, a peer that
-// only others reach would never be given up.
+// only others reach would never be declared dead.
 func (o *otherPeer) mayRevive(now time.Time) bool {
 	return o.last.byRumour && !o.saidGoodbye() && o.isDead() && now.Sub(o.last.revived) > deadShown
 }
 
 // Want says that work waits for some peers. One whose link has ended while nothing depended on it is dialled from now
-// on like any other silent peer. So no work fails on a rumour alone.
+// on like any other unreachable peer. So no work fails on a rumour alone.
 func (m *Mesh) Want(peers []string) {
 	w := m.roster
 	w.mu.Lock()
@@ -78,7 +78,7 @@ func (w *roster) wantNeeded(now time.Time) {
 	var lost []string
 	w.mu.Lock()
 	for id := range w.index.died {
-		if o := w.others[id]; w.isUnwanted(id, o) && now.Sub(o.died) < msg.GiveUpAfter(w.grace) {
+		if o := w.others[id]; w.isUnwanted(id, o) && now.Sub(o.died) < msg.DeadAfter(w.grace) {
 			lost = append(lost, id)
 		}
 	}
@@ -197,8 +197,8 @@ func (w *roster) takeRumours(now time.Time) (accused []gossip.Stamp) {
 	return accused
 }
 
-// settleDoubt believes a rumour about a peer whose link rests and is not needed. If the link is needed, or the doubt is
-// this peer's own, a dial decides. A peer that is still connected may have missed the rumour, and is told of it.
+// settleDoubt believes a rumour about a peer whose link is idle and is not needed. If the link is needed, or the doubt
+// is this peer's own, a dial decides. A peer that is still connected may have missed the rumour, and is told of it.
 func (w *roster) settleDoubt(id string) {
 	needed := w.m.cfg.Handler.Needs(id)
 	w.mu.Lock()
@@ -207,10 +207,10 @@ func (w *roster) settleDoubt(id string) {
 		w.mu.Unlock()
 		return
 	}
-	rests := l.rests
+	isIdle := l.isIdle
 	isAccused := o.isAccused()
 	stamp := o.advert.Stamp()
-	believed := rests && isAccused && !needed
+	believed := isIdle && isAccused && !needed
 	o.doubt = min(o.doubt, doubtAccused)
 	if believed {
 		o.doubt = doubtBelieved
@@ -219,7 +219,7 @@ func (w *roster) settleDoubt(id string) {
 	switch {
 	case believed:
 		w.m.Links.DropUnused(id, gossip.Unrefuted)
-	case rests:
+	case isIdle:
 		w.check(id)
 	case isAccused:
 		w.tell(&gossip.Warn{Stamp: stamp})

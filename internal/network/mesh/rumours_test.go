@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/gossip"
 )
 
-// lose ends the resting links to n peers that are no neighbours, and returns those. byRumour says that nothing but a
+// lose ends the idle links to n peers that are no neighbours, and returns those. byRumour says that nothing but a
 // rumour made this peer dial them.
 func (c crowd) lose(n int, byRumour bool) []string {
 	w := c.m.roster

@@ -10,7 +10,7 @@ import (
 //
 // So a peer measures how late its own timers are, and calls that its strain. Under strain it is slower to give up a
 // peer that it does not need, gossips less often, and dials fewer peers at once. The timeouts of a link that is needed
-// never change, because the other end counts on them (msg.GiveUpAfter).
+// never change, because the other end counts on them (msg.DeadAfter).
 
 const (
 	// lateUnit is the delay of a timer that makes one unit of strain. A machine that is only busy stays below it.
@@ -57,7 +57,7 @@ func (w *roster) strain() int { return max(int(w.strainNow.Load()), 1) }
 func (w *roster) needs(id string) bool {
 	w.mu.Lock()
 	o, isLinked := w.others[id], w.linked[id] != nil
-	maySpare := o != nil && o.standsOnRings() && w.own.Rests && !w.m.cfg.Client
+	maySpare := o != nil && o.standsOnRings() && w.own.AllowsIdle && !w.m.cfg.Client
 	wasSpare := maySpare && o.last.spare
 	w.mu.Unlock()
 	if !isLinked {

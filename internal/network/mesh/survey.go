@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/network/wire"
 )
 
-// A survey asks peers whose links rest, without waking those links. The question travels along a tree of
+// A survey asks peers whose links are idle, without waking those links. The question travels along a tree of
 // neighbours, and each peer sends the replies of those below it upward in one piece.
 //
 // The peers in between may have other rights than the asker. So a survey carries only what every member may
@@ -101,7 +101,7 @@ func (m *Mesh) AskEach(
 }
 
 // planSurvey chooses which of the peers are asked along a tree, and returns the tree and those peers. Queries are
-// polled, so they also spare a link that only waits to rest: each direct question would begin its idle time anew.
+// polled, so they also spare a link that only waits to go idle: each direct question would restart its timer.
 func (m *Mesh) planSurvey(peers []string, op wire.Op) (tree []wire.Branch, surveyed map[string]bool) {
 	if len(peers) < 2 {
 		return nil, nil
@@ -109,7 +109,7 @@ func (m *Mesh) planSurvey(peers []string, op wire.Op) (tree []wire.Branch, surve
 	polled := op == wire.OpQuery || op == wire.OpLook
 	var spared []string
 	for _, peer := range peers {
-		if m.Rests(peer) || polled && !(*linkHandler)(m).Needs(peer) {
+		if m.IsIdle(peer) || polled && !(*linkHandler)(m).Needs(peer) {
 			spared = append(spared, peer)
 		}
 	}

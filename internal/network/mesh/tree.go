@@ -15,9 +15,9 @@ func (w *roster) surveyTree(asked []string) []wire.Branch {
 	for id, l := range w.linked {
 		switch o := w.others[id]; {
 		case o == nil:
-		case l.rests && w.callsBack(o):
+		case l.isIdle && w.callsBack(o):
 			clients[id] = o.advert.Client.Anchors
-		case l.rests || (o.standsOnRings() && !o.isAccused()):
+		case l.isIdle || (o.standsOnRings() && !o.isAccused()):
 			peers = append(peers, id)
 		}
 	}

@@ -26,7 +26,7 @@ func advertIn(id string, h *link.Hello) (gossip.Advert, error) {
 	return a, err
 }
 
-// up records a new link, or a resting one's new connection. It returns the event for the scheduler, or an error if the
+// up records a new link, or an idle one's new connection. It returns the event for the scheduler, or an error if the
 // Hello has no valid advert.
 func (w *roster) up(id string, role member.Role, h *link.Hello) (*msg.PeerUp, error) {
 	a, err := advertIn(id, h)
@@ -97,12 +97,12 @@ func (w *roster) down(id string) (left bool) {
 	down := &gossip.LinkDown{Peer: id}
 	if l := w.linked[id]; l != nil {
 		listenAddrs = l.listenAddrs
-		if o := w.others[id]; l.rests && o != nil && o.advert.Incarnation == l.incarnation {
-			down.Resting = l.incarnation
+		if o := w.others[id]; l.isIdle && o != nil && o.advert.Incarnation == l.incarnation {
+			down.IdleIncarnation = l.incarnation
 			down.Rumoured = o.doubt == doubtBelieved
 			doubted := o.doubt != doubtNone && !w.isNeighbour(id)
 			o.last.byRumour = doubted || w.callsBack(o) // No dial can bring a client back.
-		} else if l.rests { // its next run is known already
+		} else if l.isIdle { // its next run is known already
 			listenAddrs = nil
 		}
 	}
@@ -130,21 +130,21 @@ func (w *roster) left(id string, incarnation uint64) {
 	w.m.known.left(id, incarnation)
 	w.mu.Lock()
 	late := false // the notice arrived after its link ended
-	rests := false
+	isIdle := false
 	if o := w.others[id]; o != nil && o.advert.Incarnation == incarnation {
 		w.m.known.gone(id)
 		o.note(onGoodbye, time.Now())
 		late = w.linked[id] == nil
 		if late {
 			o.note(onUnlinked, time.Now())
-		} else if w.linked[id].rests {
-			rests = true
+		} else if w.linked[id].isIdle {
+			isIdle = true
 			o.doubt = max(o.doubt, doubtAccused) // the peer itself has told all
 		}
 		w.reindex(id)
 	}
 	w.mu.Unlock()
-	if rests {
+	if isIdle {
 		w.m.Drop(id, "it left")
 	}
 	if late {

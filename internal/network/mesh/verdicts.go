@@ -66,7 +66,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	switch e.Health {
 	case gossip.Gone:
 		o.note(onDropped, now)
-		if w.isLarge() && o.letsRest() { // Anybody else is watched by all that know of it.
+		if w.isLarge() && o.allowsIdle() { // Anybody else is watched by all that know of it.
 			w.rumoursDue[e.Peer] = now.Add(w.accuseAfter(e.Peer))
 		}
 	case gossip.Suspected:
@@ -94,7 +94,7 @@ func (w *roster) judged(e *gossip.Judged) {
 	}
 }
 
-// sighted records that others hear a peer that was found dead here. It reports whether that is enough for a new resting
+// sighted records that others hear a peer that was found dead here. It reports whether that is enough for a new idle
 // link. If hearsay may not revive the peer, the dialer tries it again. refuted says that the news is an advert.
 func (w *roster) sighted(id string, refuted bool) (revived bool) {
 	now := time.Now()
@@ -149,7 +149,7 @@ func (w *roster) forgetDead(now time.Time) {
 	for id := range w.index.died {
 		dead++
 		o := w.others[id]
-		if now.Sub(o.lastNews()) > max(deadShown, msg.GiveUpAfter(w.grace)) || dead > maxDead {
+		if now.Sub(o.lastNews()) > max(deadShown, msg.DeadAfter(w.grace)) || dead > maxDead {
 			if o.mayRevive(now) {
 				w.keepRumoured(id)
 			}

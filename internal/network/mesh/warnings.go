@@ -74,7 +74,7 @@ func (m *Mesh) shutOut() error {
 // hasCompany reports whether there is a link to a member of the role peer.
 func (m *Mesh) hasCompany() bool {
 	isPeer := func(p string) bool { return m.RoleOf(p) == member.RolePeer }
-	// A connected peer is nearly always found, which spares listing all resting links.
+	// A connected peer is nearly always found, which spares listing all idle links.
 	return slices.ContainsFunc(m.Connected(), isPeer) || slices.ContainsFunc(m.Linked(), isPeer)
 }
 

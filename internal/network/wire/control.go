@@ -150,7 +150,7 @@ type LostAsk struct {
 	// Peers are the members to which the asker has no link, each with its last known incarnation.
 	Peers map[string]uint64 `cbor:"1,keyasint,omitempty"`
 	// Gone brings the news that some members are gone for good.
-	Gone map[string]Word `cbor:"2,keyasint,omitempty"`
+	Gone map[string]DeathNotice `cbor:"2,keyasint,omitempty"`
 }
 
 // LostAnswer answers a LostAsk.
@@ -159,12 +159,12 @@ type LostAnswer struct {
 	// unless they are in Gone too.
 	Left []string `cbor:"1,keyasint,omitempty"`
 	// Lost are the members that the answering peer misses itself.
-	Lost []string        `cbor:"2,keyasint,omitempty"`
-	Gone map[string]Word `cbor:"3,keyasint,omitempty"`
+	Lost []string               `cbor:"2,keyasint,omitempty"`
+	Gone map[string]DeathNotice `cbor:"3,keyasint,omitempty"`
 }
 
-// Word is a statement that a member is gone for good, with its disk.
-type Word struct {
+// DeathNotice is a statement that a member is gone for good, with its disk.
+type DeathNotice struct {
 	// Provider says that the provider of the member's machine has made the statement. Otherwise a
 	// person has.
 	Provider bool `cbor:"1,keyasint,omitempty"`

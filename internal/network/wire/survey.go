@@ -3,7 +3,7 @@ package wire
 import "github.com/raygo/raygo/internal/model"
 
 // OpSurvey has a SurveyAsk as its Body. Each part of its answer is a SurveyAnswer, and the first is sent at
-// once. It goes only to peers whose links can rest.
+// once. It goes only to peers whose links can go idle.
 const OpSurvey Op = 21
 
 // SurveyAsk is a question to many peers that travels along a tree.
@@ -39,7 +39,7 @@ type Reply struct {
 	Directly bool `cbor:"4,keyasint,omitempty"`
 }
 
-// OpCallBack has a CallBackAsk as its Body, and an empty answer. Only members that let their links rest get it.
+// OpCallBack has a CallBackAsk as its Body, and an empty answer. Only members that let their links go idle get it.
 const OpCallBack Op = 22
 
 // CallBackAsk asks a client to dial a peer. The peer sends it to a neighbour of the client, which passes it on.

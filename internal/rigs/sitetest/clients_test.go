@@ -28,7 +28,7 @@ func (s *site) linkedTo(name string) []string {
 	})
 }
 
-// failAtClient starts the client "laptop" with a job that has a failed task, and waits until its links rest.
+// failAtClient starts the client "laptop" with a job that has a failed task, and waits until its links are idle.
 func (s *site) failAtClient() (far string) {
 	s.T.Helper()
 	s.startClient("laptop")
@@ -37,14 +37,14 @@ func (s *site) failAtClient() (far string) {
 		s.T.Fatal("the task has not failed")
 	}
 	s.whole()
-	s.Eventually("links of the client rest", 4*time.Minute, func() bool { return len(s.restingAt("laptop")) > 0 })
-	return s.restingAt("laptop")[0]
+	s.Eventually("links of the client rest", 4*time.Minute, func() bool { return len(s.idleLinksAt("laptop")) > 0 })
+	return s.idleLinksAt("laptop")[0]
 }
 
 func TestAPeerReachesAClientThatIsNotConnectedToIt(t *testing.T) {
 	runLarge(t, func(s *site) {
 		far := s.failAtClient()
-		for range 2 { // A link that has rested after a connection wakes in the same way.
+		for range 2 { // A link that has gone idle after a connection wakes in the same way.
 			var jobs ipc.Rows[ipc.JobRow]
 			s.ask(far, ipc.Query{Op: ipc.QueryJobs}, &jobs)
 			if len(jobs.Rows) != 1 || jobs.Rows[0].State != ipc.JobRunning || len(jobs.Peers.Missing) > 0 {
@@ -52,11 +52,11 @@ func TestAPeerReachesAClientThatIsNotConnectedToIt(t *testing.T) {
 			}
 			var output ipc.LogChunk // is not for other peers to carry
 			s.ask(far, ipc.Query{Op: ipc.QueryLogs, ID: jobs.Rows[0].JobID}, &output)
-			if len(output.Missing) > 0 || slices.Contains(s.restingAt("laptop"), far) {
+			if len(output.Missing) > 0 || slices.Contains(s.idleLinksAt("laptop"), far) {
 				t.Errorf("the client has not called back: %+v", output)
 			}
-			s.Eventually("the link rests again", 4*time.Minute, func() bool {
-				return slices.Contains(s.restingAt("laptop"), far)
+			s.Eventually("the link is idle again", 4*time.Minute, func() bool {
+				return slices.Contains(s.idleLinksAt("laptop"), far)
 			})
 		}
 		s.whole()
@@ -119,7 +119,7 @@ func TestACommandConnectsToAPeerThatCanRenewIt(t *testing.T) {
 		cfg.Client, cfg.FullMesh = true, s.large().FullMesh
 		s.start("laptop", cfg)
 		time.Sleep(time.Second)
-		if slices.Contains(s.restingAt("laptop"), "p0") {
+		if slices.Contains(s.idleLinksAt("laptop"), "p0") {
 			t.Error("it has no connection to the holder of the key")
 		}
 	})
@@ -129,7 +129,7 @@ func TestAClientIsReachedAfterItsAnchorsHaveDied(t *testing.T) {
 	runLarge(t, func(s *site) {
 		s.startClient("dashboard")
 		time.Sleep(2 * time.Minute)
-		far := append(s.restingAt("dashboard"), "dashboard")
+		far := append(s.idleLinksAt("dashboard"), "dashboard")
 		for _, name := range s.names() {
 			if !slices.Contains(far, name) {
 				s.Kill(name)
@@ -138,7 +138,7 @@ func TestAClientIsReachedAfterItsAnchorsHaveDied(t *testing.T) {
 		s.whole()
 		time.Sleep(10 * time.Second)
 		var status ipc.ClusterStatus
-		s.ask(s.restingAt("dashboard")[0], ipc.Query{Op: ipc.QueryStatus}, &status)
+		s.ask(s.idleLinksAt("dashboard")[0], ipc.Query{Op: ipc.QueryStatus}, &status)
 		if got := status.Nodes.Peers; got.Answered != len(s.running) {
 			t.Errorf("of %d members: %+v", len(s.running), got)
 		}

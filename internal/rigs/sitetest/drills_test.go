@@ -78,7 +78,7 @@ func TestDrills(t *testing.T) {
 	runDrills(t, *fullMesh, sample)
 }
 
-// The invariants hold where most links rest. .ci/run neighbours draws more drills.
+// The invariants hold where most links are idle. .ci/run neighbours draws more drills.
 func TestDrillsWithTwoNeighbours(t *testing.T) {
 	sample := []string{
 		"peer-submitted,5-peers,everything,power-off,at-owner,1",

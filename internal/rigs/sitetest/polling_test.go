@@ -28,7 +28,7 @@ var tallyNap = raygo.Method0((*tally).nap)
 
 func TestPollingTheJobsWakesNoLink(t *testing.T) {
 	runRing(t, func(s *site) {
-		owners := s.restingAt("first")
+		owners := s.idleLinksAt("first")
 		for _, at := range owners {
 			s.mustSession(at)
 		}
@@ -36,7 +36,7 @@ func TestPollingTheJobsWakesNoLink(t *testing.T) {
 			s.Eventually("the owners' links rest, although their jobs are listed", 4*time.Minute, func() bool {
 				s.ask("first", q, &jobs)
 				// The directory or the DHT may keep one.
-				return len(s.restingAt("first")) >= len(owners)-1
+				return len(s.idleLinksAt("first")) >= len(owners)-1
 			})
 			if len(jobs.Rows) != len(owners) {
 				t.Fatalf("%d peers have a job, and the list is %+v", len(owners), jobs)
@@ -131,7 +131,7 @@ func askedOfFew[R any](s *site, q ipc.Query, rows int, stranger string, within .
 func TestAJobAsksOnlyItsOwnPeersAboutItself(t *testing.T) {
 	runRing(t, func(s *site) {
 		// The key lets the peer without the job see as much as the job's own.
-		far := s.restingAt("first")
+		far := s.idleLinksAt("first")
 		owner, executor := far[0], far[1]
 		ctx, session := s.mustSession(owner)
 		actor := s.makeTally(ctx, executor)

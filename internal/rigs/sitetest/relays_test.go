@@ -264,7 +264,7 @@ func TestALargeClusterReachesOneHiddenPeer(t *testing.T) {
 		s.start("hidden", s.large())
 		s.allMeet()
 		time.Sleep(2 * time.Minute)
-		for _, name := range s.restingAt("hidden") {
+		for _, name := range s.idleLinksAt("hidden") {
 			ctx, _ := s.mustSession(name)
 			s.passes(ctx, "hidden", name, 200<<10)
 		}

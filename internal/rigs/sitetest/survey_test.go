@@ -35,13 +35,13 @@ func runRing(t *testing.T, f func(s *site)) {
 			s.start(fmt.Sprint("p", i), cfg)
 		}
 		s.whole()
-		s.Eventually("most links of first rest", 4*time.Minute, func() bool { return len(s.restingAt("first")) >= 3 })
+		s.Eventually("most links of first rest", 4*time.Minute, func() bool { return len(s.idleLinksAt("first")) >= 3 })
 		f(s)
 	})
 }
 
-// restingAt names the peers that have no connection to one.
-func (s *site) restingAt(at string) []string {
+// idleLinksAt names the peers that have no connection to one.
+func (s *site) idleLinksAt(at string) []string {
 	time.Sleep(time.Second)
 	var row ipc.NodeRow
 	s.ask(at, ipc.Query{Op: ipc.QueryResources}, &row)
@@ -52,7 +52,7 @@ func (s *site) restingAt(at string) []string {
 
 func TestQuestionsToAllWakeNoLink(t *testing.T) {
 	runRing(t, func(s *site) {
-		resting := s.restingAt("first")
+		idle := s.idleLinksAt("first")
 		var status ipc.ClusterStatus
 		s.ask("first", ipc.Query{Op: ipc.QueryStatus}, &status)
 		if got := status.Nodes.Peers; got.Answered != ringPeers || len(status.Nodes.Rows) != ringPeers {
@@ -70,8 +70,8 @@ func TestQuestionsToAllWakeNoLink(t *testing.T) {
 		}
 
 		// The directory or the DHT may dial one meanwhile.
-		if after := s.restingAt("first"); len(after) < len(resting)-1 {
-			t.Errorf("the links to %v rested before the questions, and those to %v after them", resting, after)
+		if after := s.idleLinksAt("first"); len(after) < len(idle)-1 {
+			t.Errorf("the links to %v rested before the questions, and those to %v after them", idle, after)
 		}
 	})
 }
@@ -97,7 +97,7 @@ func TestAQuestionToAllGoesAroundASilentPeer(t *testing.T) {
 // Those who may see a job's errors get them from a peer that they have no connection to. Others do not.
 func TestAQuestionToAllKeepsTheAskersRights(t *testing.T) {
 	runRing(t, func(s *site) {
-		far := s.restingAt("first")[0]
+		far := s.idleLinksAt("first")[0]
 		ctx, _ := s.mustSession(far)
 		here := raygo.Strategy(raygo.NodeAffinity(s.id(far), false))
 		if _, err := raygo.Get(ctx, confess.Options(here).Remote(ctx, "swordfish")); err == nil {

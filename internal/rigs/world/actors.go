@@ -249,7 +249,7 @@ func (d *plan) endDuringFault(s *service) {
 		w.lastFault = w.now + lasts
 	case 1:
 		w.Crash(j.owner, true)
-		w.lastFault = w.now + msg.GiveUpAfter(msg.DefaultGrace)
+		w.lastFault = w.now + msg.DeadAfter(msg.DefaultGrace)
 	case 2:
 		w.Crash(j.owner, false)
 	}

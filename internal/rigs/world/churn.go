@@ -11,7 +11,7 @@ import (
 // Churn describes a large world whose peers are replaced while one job runs.
 //
 // Every peer has a core. No code of gossip, internal/network/mesh or internal/network/link runs: the world tells the
-// cores what those would, after their delays (rest.go). A peer ends without a goodbye, half of the time with its
+// cores what those would, after their delays (idlelinks.go). A peer ends without a goodbye, half of the time with its
 // machine. At that moment a peer with a new name starts, and is known at once.
 type Churn struct {
 	Seed  uint64
@@ -92,7 +92,7 @@ func (c *Churn) Run() (*Churned, error) {
 		return nil, err
 	}
 	allKnow := w.lastFault + 2*churnDetect + accuseWithin + refuteWithin + time.Second + wakeWithin
-	if err := w.Run(allKnow+msg.GiveUpAfter(0), nil); err != nil {
+	if err := w.Run(allKnow+msg.DeadAfter(0), nil); err != nil {
 		return nil, err
 	}
 	w.checkPresence(diedAt)

@@ -40,7 +40,7 @@ func (w *World) Crash(p *Peer, machine bool) {
 		}
 	}
 	for _, s := range w.sessionsOf(p) {
-		if w.cfg.Rumours && s.rests && !s.broken {
+		if w.cfg.Rumours && s.isIdle && !s.broken {
 			w.rumour(s, p)
 			continue
 		}

@@ -58,7 +58,7 @@ type Measured struct {
 	// Steps counts the events that all cores handled.
 	Steps int
 
-	// Dials counts the resting links that a message has woken.
+	// Dials counts the idle links that a message has woken.
 	Dials int
 
 	Took time.Duration // of real time

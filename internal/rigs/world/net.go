@@ -62,13 +62,13 @@ type session struct {
 	// have.
 	told [2]bool
 
-	// rests is true while the session has no connection because nothing has been sent. See rest.go.
-	rests bool
+	// isIdle is true while the session has no connection because nothing has been sent. See idlelinks.go.
+	isIdle bool
 
-	// awake is the moment at which the dial that ended its rest is done.
+	// awake is the moment at which the dial that woke it is done.
 	awake time.Duration
 
-	// rumoured is true if one end crashed while the session rested, so that a rumour or a dial must tell.
+	// rumoured is true if one end crashed while the session was idle, so that a rumour or a dial must tell.
 	rumoured bool
 
 	// broken is set when the session breaks, before either end knows. why is the reason that they
@@ -132,7 +132,7 @@ func (w *World) dial(a, b *Peer) {
 		w.after(w.between(redialLow, redialHigh), func() { w.dial(a, b) })
 		return
 	}
-	s := &session{of: of, rests: !w.areNeighbours(of)}
+	s := &session{of: of, isIdle: !w.areNeighbours(of)}
 	w.sessions[of] = s
 	for side, p := range [2]*Peer{w.peers[of.a], w.peers[of.b]} {
 		other := w.peers[of.a+of.b-p.index]
@@ -149,12 +149,12 @@ func (w *World) dial(a, b *Peer) {
 }
 
 // describe tells p's core that other is up. It adds the link's round trip and rate, unless the
-// session rests and so has no connection to measure.
+// session is idle and so has no connection to measure.
 func (w *World) describe(s *session, p, other *Peer) {
 	up := other.advert()
-	up.Resting = s.rests
+	up.IdleLink = s.isIdle
 	p.step(up)
-	if !up.Resting {
+	if !up.IdleLink {
 		stats := &msg.PeerStats{Peer: other.Name, RTT: 2 * (w.cfg.Net.Latency + p.m.Far + other.m.Far)}
 		if !w.cfg.Net.Switched {
 			stats.Rate = w.cfg.Net.Bandwidth
@@ -195,7 +195,7 @@ func (w *World) send(from *Peer, to string, message msg.Message) {
 	if !w.cfg.Share {
 		message = copied(message)
 	}
-	if s.rests {
+	if s.isIdle {
 		w.wake(s, from, dst)
 	}
 	l := &s.lines[s.side(dst)]
@@ -342,7 +342,7 @@ type Stats struct {
 	Spilled  int // bytes of objects that went to disk
 	Taken    int // jobs taken over
 	Known    int // calls settled from a memoized result
-	Dials    int // of resting links
+	Dials    int // of idle links
 	Rumours  int // of deaths, that cores were told
 }
 

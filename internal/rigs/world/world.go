@@ -31,11 +31,11 @@ type Config struct {
 	Gossip     bool          // peers spread their loads
 	KeepTrace  int           // steps that a transcript shows; 0: 400
 
-	// Neighbours is how many peers each peer is connected to from the start. Its other links rest
-	// until something is sent. With 0, no link rests.
+	// Neighbours is how many peers each peer is connected to from the start. Its other links are idle
+	// until something is sent. With 0, no link is idle.
 	Neighbours int
 
-	// Rumours has the crash of a peer reach the other end of a resting link as in a large cluster: first as
+	// Rumours has the crash of a peer reach the other end of an idle link as in a large cluster: first as
 	// a rumour, which it believes after a while. Without it, the link breaks as any other does.
 	Rumours bool
 

@@ -25,7 +25,7 @@ var (
 
 	publish = flag.String("publish", "", "always, on-need or random for all worlds; by default the seed decides")
 
-	neighbours = flag.Int("neighbours", 0, "neighbours of each peer in the worlds; its other links rest; 0: all")
+	neighbours = flag.Int("neighbours", 0, "neighbours of each peer in the worlds; its other links are idle; 0: all")
 )
 
 // limit is how long a world's work may take after its last fault.
@@ -142,7 +142,7 @@ func TestWorlds(t *testing.T) {
 	}
 }
 
-// The same invariants hold where most links rest. .ci/run neighbours has more seeds.
+// The same invariants hold where most links are idle. .ci/run neighbours has more seeds.
 func TestTwoNeighbours(t *testing.T) {
 	o := world.Options{Neighbours: 2}
 	for seed := range testmode.Seeds(5) {

@@ -158,7 +158,7 @@ func (k *Keeper) JobToAttach(h *ipc.Hello) (*jobs.Job, error) {
 }
 
 // HostOfActors finds a job whose actors are to be called from this peer. It does not check that the caller
-// may use them. While some peer is silent it keeps trying, for a limited time, because that peer may be the
+// may use them. While some peer is unreachable it keeps trying, for a limited time, because that peer may be the
 // job's owner.
 func (k *Keeper) HostOfActors(id model.JobID) (*jobs.Job, error) {
 	ctx, began := k.Loop.Context(), time.Now()
@@ -171,7 +171,7 @@ func (k *Keeper) HostOfActors(id model.JobID) (*jobs.Job, error) {
 		silent := slices.ContainsFunc(k.Loop.Core().Presences(), msg.Presence.WaitedFor)
 		grace := k.Loop.Core().Grace()
 		k.Loop.Unlock()
-		if !silent && !wasSilent || time.Since(began) > msg.GiveUpAfter(grace)+attachWait {
+		if !silent && !wasSilent || time.Since(began) > msg.DeadAfter(grace)+attachWait {
 			return nil, err
 		}
 		wasSilent = silent // One more try follows the end of a silence, for a new owner to take over.

@@ -46,7 +46,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // clearedPeers has the peers whose last answer was that they have no newer copy of a log. Their silence holds nothing
-// up: in a large cluster some peer is nearly always silent. It is nil in a small one. The table of presence bounds it.
+// up: in a large cluster some peer is nearly always unreachable. It is nil in a small one. The table of presence bounds
+// it.
 type clearedPeers map[string]bool
 
 // orphanedLogs lists the logs that wait only for peers that are gone for good.
@@ -64,8 +65,8 @@ func (k *Keeper) orphanedLogs() []sched.LogView {
 	return logs
 }
 
-// judgeInTime is judgeCopy, but has no verdict while a silent peer may have a newer copy. Meanwhile it clears the peers
-// of a large cluster, so that their silence will not make it wait anew.
+// judgeInTime is judgeCopy, but has no verdict while an unreachable peer may have a newer copy. Meanwhile it clears the
+// peers of a large cluster, so that their silence will not make it wait anew.
 func (k *Keeper) judgeInTime(ctx context.Context, l *sched.LogView, cleared clearedPeers) *msg.Recover {
 	if cleared != nil {
 		for _, id := range k.Mesh.Linked() {
@@ -87,7 +88,8 @@ func (k *Keeper) judgeInTime(ctx context.Context, l *sched.LogView, cleared clea
 	return verdict
 }
 
-// awaitsSilent reports whether a peer is silent that is not cleared. It also takes those that are gone out of cleared.
+// awaitsSilent reports whether a peer is unreachable that is not cleared. It also takes those that are gone out of
+// cleared.
 func (k *Keeper) awaitsSilent(cleared clearedPeers) bool {
 	k.Loop.Lock()
 	defer k.Loop.Unlock()

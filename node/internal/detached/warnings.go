@@ -22,9 +22,9 @@ func (k *Keeper) Stuck() (all []ipc.Warning) {
 		switch {
 		case len(l.WaitsFor) > 0:
 			warn("job %s has no owner: %s", l.Job, waitingFor(k.Self.ID, l.WaitsFor))
-		case l.Owner == "" && l.SilentOwner != "":
+		case l.Owner == "" && l.UnreachableOwner != "":
 			warn("job %s has no owner, so its calls wait: peer %s is unreachable; the job goes on when that peer "+
-				"returns or another is elected, at the latest when it is declared dead", l.Job, l.SilentOwner)
+				"returns or another is elected, at the latest when it is declared dead", l.Job, l.UnreachableOwner)
 		}
 	}
 	if why := k.Loop.Core().Registry().Warning; why != "" {

@@ -89,16 +89,16 @@ func (g *gathering) readLog(ctx context.Context, a *Asker, l *peerLog) {
 
 // mayHaveLog leaves out the peers that would need a connection only to say that they do not know the job or task.
 func (g *gathering) mayHaveLog(ctx context.Context, peers []string) []string {
-	resting := peers // A link that is awake would never rest if it were asked in each round.
+	idle := peers // A link that is awake would never go idle if it were asked in each round.
 	if !g.in.cfg.Peers.IsLarge() {
-		resting = slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return !g.in.cfg.Peers.Rests(p) })
+		idle = slices.DeleteFunc(slices.Clone(peers), func(p string) bool { return !g.in.cfg.Peers.IsIdle(p) })
 	}
-	if len(resting) == 0 {
+	if len(idle) == 0 {
 		return peers
 	}
 	// Those that know it refuse a caller without rights in another way, and send nothing.
 	q := ipc.Marshal(&ipc.Query{Op: ipc.QueryLogs, ID: g.q.ID, Page: output.Start})
-	errs := g.in.cfg.Peers.AskEach(ctx, resting, wire.OpLook, q, gatherWait, func(string, []byte) error { return nil })
+	errs := g.in.cfg.Peers.AskEach(ctx, idle, wire.OpLook, q, gatherWait, func(string, []byte) error { return nil })
 	return slices.DeleteFunc(slices.Clone(peers), func(peer string) bool {
 		f, refused := errors.AsType[*model.Failure](errs[peer])
 		return refused && f.Code == model.CodeRefused

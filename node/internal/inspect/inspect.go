@@ -87,8 +87,8 @@ type Peers interface {
 	) map[string]error
 	// IsLarge reports whether the cluster is too large for every peer to be connected to every other.
 	IsLarge() bool
-	// Rests reports whether a question to that peer alone has to wait for a dial.
-	Rests(peer string) bool
+	// IsIdle reports whether a question to that peer alone has to wait for a dial.
+	IsIdle(peer string) bool
 	// Silent describes the known peers that are not among those that answered.
 	Silent(answered []ipc.NodeRow) []ipc.NodeRow
 	// Absent lists the peers that this one remembers and has no link to.

@@ -15,7 +15,7 @@ const (
 )
 
 // disagreements names the peers that some of those who answered are connected to, and others have no link to. A peer
-// whose links rest says which it lacks.
+// whose links are idle says which it lacks.
 func disagreements(rows []ipc.NodeRow, now time.Time) (all []ipc.Warning) {
 	isNew := func(r *ipc.NodeRow) bool { return r.Reach != "" && now.Sub(r.Started) < linkingTime }
 	seeing, blind := map[string]int{}, map[string][]string{}
@@ -34,7 +34,7 @@ func disagreements(rows []ipc.NodeRow, now time.Time) (all []ipc.Warning) {
 		for _, about := range r.Lost {
 			blind[about] = append(blind[about], r.PeerID)
 		}
-		if r.Resting > 0 {
+		if r.IdleLinks > 0 {
 			continue
 		}
 		for k := range rows {

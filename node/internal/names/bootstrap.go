@@ -67,12 +67,12 @@ func (s *Service) followBootstrap(ctx context.Context) {
 }
 
 // lookAtBootstrap finds this peer's standing, after it has run for some time. It is a first peer if one address is its
-// own and all have answered. The peer at the head of the list waits for the rest only as for any silent peer, so that
-// a cluster can begin before all its machines are there.
+// own and all have answered. The peer at the head of the list waits for the rest only as for any unreachable peer, so
+// that a cluster can begin before all its machines are there.
 func (s *Service) lookAtBootstrap(ctx context.Context, ranFor time.Duration) *msg.RegistryBootstrap {
 	b := &s.Bootstrap
 	s.Loop.Lock()
-	isPatienceOver := ranFor > msg.GiveUpAfter(s.Loop.Core().Grace())
+	isPatienceOver := ranFor > msg.DeadAfter(s.Loop.Core().Grace())
 	s.Loop.Unlock()
 	standing := msg.Joining
 	if len(s.Mesh.Linked()) > 0 {

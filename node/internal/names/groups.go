@@ -62,13 +62,13 @@ func (s *Service) groupWithID(ctx context.Context, job model.JobID, q *wire.Name
 		case last != "":
 			return s.whyIncomplete(r, append(asked, last))
 		}
-		return s.whyIncomplete(r, append(asked, s.silentPeers()...))
+		return s.whyIncomplete(r, append(asked, s.unreachablePeers()...))
 	})
 	return found, owner, err
 }
 
-// silentPeers lists the peers that do not answer, and have not been given up yet.
-func (s *Service) silentPeers() (peers []string) {
+// unreachablePeers lists the peers that do not answer, and have not been declared dead yet.
+func (s *Service) unreachablePeers() (peers []string) {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
 	for _, p := range s.Loop.Core().Presences() {

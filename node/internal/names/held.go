@@ -133,7 +133,7 @@ func (s *Service) userOf(id model.TaskID, described []byte) string {
 	return info.User()
 }
 
-// endHolder ends an actor or a group whose name was given to another while its peers were given up. A peer
+// endHolder ends an actor or a group whose name was given to another while its peers were declared dead. A peer
 // that has only a stored copy of the job leaves that to the job's next owner.
 func (s *Service) endHolder(e *msg.NameLost) {
 	k, id := e.Name.Key, e.Name.Holder

@@ -15,7 +15,7 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 )
 
-// surveyAfter is how long a lookup waits for the registry alone. It waits up to surveyPerPeer longer for each resting
+// surveyAfter is how long a lookup waits for the registry alone. It waits up to surveyPerPeer longer for each idle
 // link, because the tasks of a large job may all look a name up during one election.
 const surveyAfter, surveyPerPeer = 500 * time.Millisecond, 30 * time.Millisecond
 
@@ -114,7 +114,7 @@ func (w *wait) askRegistry(r msg.RegistryRequest) (*msg.NameHolder, error) {
 	defer surveying.Wait()
 	defer cancel()
 	surveying.Go(func() {
-		later := rand.N(1 + time.Duration(w.Mesh.Resting())*surveyPerPeer)
+		later := rand.N(1 + time.Duration(w.Mesh.IdleLinks())*surveyPerPeer)
 		pause := surveyAfter
 		for ; beat.Sleep(ctx, pause+later); pause = backoff.Next(pause, surveyAfter, explainAfter) {
 			actors := w.askEach(ctx, w.everyone(r.Key.User), askAbout(r.Key)).actors()

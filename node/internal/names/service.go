@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// takeoverTime is what a request waits beyond the time after which a silent peer is given up. It is for
+	// takeoverTime is what a request waits beyond the time after which an unreachable peer is declared dead. It is for
 	// noticing the silence, and for another peer to take over.
 	takeoverTime = 15 * time.Second
 
@@ -183,7 +183,7 @@ func (s *Service) Carry(effect msg.Effect) {
 // HandOver waits until the registry does not count on this peer, which drains.
 func (s *Service) HandOver(ctx context.Context) {
 	limit := handOverWait
-	if s.view().Orphaned { // It goes on only once the silent peers are given up.
+	if s.view().Orphaned { // It goes on only once the unreachable peers are declared dead.
 		limit += s.timeout()
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -197,7 +197,7 @@ func (s *Service) HandOver(ctx context.Context) {
 }
 
 // wait is one question of a process while it is being answered. Its deadline is later than the time
-// at which a silent peer is given up, so that one lost peer does not make the question fail.
+// at which an unreachable peer is declared dead, so that one lost peer does not make the question fail.
 type wait struct {
 	*Service
 	ctx context.Context
@@ -209,11 +209,11 @@ type wait struct {
 	explainAt time.Time
 }
 
-// timeout returns how long a question may take: until a silent peer has been given up and replaced.
+// timeout returns how long a question may take: until an unreachable peer has been declared dead and replaced.
 func (s *Service) timeout() time.Duration {
 	s.Loop.Lock()
 	defer s.Loop.Unlock()
-	return msg.GiveUpAfter(s.Loop.Core().Grace()) + takeoverTime
+	return msg.DeadAfter(s.Loop.Core().Grace()) + takeoverTime
 }
 
 // begin starts the wait for one question. The caller must call the CancelFunc.

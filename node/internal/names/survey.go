@@ -125,7 +125,7 @@ func (w *wait) askThroughPeer(q *wire.NameAsk) ([]wire.NamedActor, error) {
 		if len(peers) == 0 {
 			return "no peer is reachable"
 		}
-		if connected := slices.DeleteFunc(slices.Clone(peers), w.Mesh.Rests); len(connected) > 0 {
+		if connected := slices.DeleteFunc(slices.Clone(peers), w.Mesh.IsIdle); len(connected) > 0 {
 			peers = connected
 		}
 		refusal = w.Mesh.Ask(w.ctx, peers[rand.N(len(peers))], wire.OpName, &all, &a)

@@ -35,7 +35,7 @@ func (s *Server) govern(ctx context.Context, a *inspect.Asker, q *ipc.Query) (an
 	return s.revoke(ctx, q)
 }
 
-// members lists the members. Peers whose links rest are asked only for a question about the whole cluster.
+// members lists the members. Peers whose links are idle are asked only for a question about the whole cluster.
 func (s *Server) members(ctx context.Context, a *inspect.Asker) (*ipc.Rows[ipc.MemberRow], error) {
 	if a.Wide {
 		return s.Mesh.AllMembers(ctx)

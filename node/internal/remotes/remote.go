@@ -41,7 +41,7 @@ func (t *Table) Send(e *msg.Send) {
 	if r == nil || r.dropping {
 		return // the core is about to learn that the link is down
 	}
-	if _, leaving := e.Msg.(*msg.Leaving); leaving && t.Mesh.Rests(r.id) {
+	if _, leaving := e.Msg.(*msg.Leaving); leaving && t.Mesh.IsIdle(r.id) {
 		return // this peer's advert says the same, without a dial
 	}
 	if _, isResult := e.Msg.(*msg.DirectAnswers); isResult {

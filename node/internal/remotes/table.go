@@ -115,7 +115,7 @@ func (t *Table) Dead(death *msg.PeerDead) {
 	switch {
 	case t.linked[death.Peer] == nil:
 		t.Loop.Step(death)
-	case !death.Refused && death.Word == msg.NoProof: // a refusal or a word may be older than the link
+	case !death.Refused && death.Notice == msg.NoProof: // a refusal or a death notice may be older than the link
 		t.dead[death.Peer] = death
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// lease says how long a script may run. It lasts for as long as the others wait for a silent peer, because links need
-// time to return after an outage of almost the grace period. The job's owner waits longer still before it starts the
-// script elsewhere: see sched/internal/failover/scripts.go.
+// lease says how long a script may run. It lasts for as long as the others wait for an unreachable peer, because links
+// need time to return after an outage of almost the grace period. The job's owner waits longer still before it starts
+// the script elsewhere: see sched/internal/failover/scripts.go.
 type lease struct {
 	// renewed is when renew was last called, or zero before the first call.
 	renewed time.Time
@@ -26,7 +26,7 @@ type lease struct {
 // leasePoll is how often a lease is renewed.
 func leasePoll(grace time.Duration) time.Duration { return min(grace/60, time.Second) }
 
-// renew returns the lease's new end, which is msg.GiveUpAfter after this peer fell silent or could do so. ownerless is
+// renew returns the lease's new end, which is msg.DeadAfter after this peer fell silent or could do so. ownerless is
 // since when the job's owner has been out of reach (Core.OwnerlessSince), or zero. A freeze is over once any of the
 // witnesses has been heard.
 func (l *lease) renew(now, ownerless time.Time, witnesses []string, grace time.Duration) time.Time {
@@ -48,5 +48,5 @@ func (l *lease) renew(now, ownerless time.Time, witnesses []string, grace time.D
 			silent = since
 		}
 	}
-	return silent.Add(msg.GiveUpAfter(grace))
+	return silent.Add(msg.DeadAfter(grace))
 }

@@ -48,7 +48,7 @@ func TestALeaseOutlastsAShortSilence(t *testing.T) {
 
 func TestALeaseRunsOutWhenThePeerIsGivenUp(t *testing.T) {
 	const untilAFreezeIsNoticed = 5 * time.Second
-	givenUp := msg.GiveUpAfter(time.Minute)
+	givenUp := msg.DeadAfter(time.Minute)
 	for name, got := range map[string]time.Duration{
 		"cut off":                          runsFor(0, 0, 0, 300),
 		"frozen":                           runsFor(200, 0, 0, 0),

@@ -229,9 +229,9 @@ type WorkerView struct {
 	Actor      model.TaskID
 	ActorClass string
 
-	// Resting has the options of an idle actor that has checkpoints and is in no placement group, and is
+	// IdleActor has the options of an idle actor that has checkpoints and is in no placement group, and is
 	// nil for other workers. Such an actor can move to another peer at no loss.
-	Resting *model.Options
+	IdleActor *model.Options
 
 	// Class, Attempt and Began describe the task that the worker executes.
 	Class   msg.ClassID
@@ -253,7 +253,7 @@ func (x *Executor) Workers() []WorkerView {
 			v.Task, v.Func, v.Class, v.Attempt = t.Task, t.class.function, t.class.id, t.Attempt
 			v.Began = msg.When(t.started)
 			if t.serves && t.class.opts.Checkpoints() && t.class.opts.Group == nil {
-				v.Resting = &t.class.opts
+				v.IdleActor = &t.class.opts
 			}
 		}
 		vs = append(vs, v)

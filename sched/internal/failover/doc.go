@@ -21,7 +21,7 @@
 //
 // # Silence
 //
-// While a peer is silent, both sides keep all that they have. Once it is suspect, the owner starts its tasks
+// While a peer is unreachable, both sides keep all that they have. Once it is suspect, the owner starts its tasks
 // elsewhere if they have retries. Once it is gone, its session is closed for good.
 //
 // # Changing the owner
@@ -29,8 +29,8 @@
 // In a handover, the owner chooses a voter, catches up on its own session, and passes on the leadership of the
 // log. It then goes on as an executor (handover.go).
 //
-// In an election, the followers replace a silent owner. They do so once it is suspect if the job can go on without
-// that machine (early.go), and otherwise once it is gone. Package replica holds the vote.
+// In an election, the followers replace an unreachable owner. They do so once it is suspect if the job can go on
+// without that machine (early.go), and otherwise once it is gone. Package replica holds the vote.
 //
 // Either way, the log's new leader takes the job over and greets the executors, which rejoin (takeover.go). It places
 // ready tasks at once. Until all executors have rejoined, it cannot be sure that a cancelled task runs nowhere

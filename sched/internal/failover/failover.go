@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// electionWait is how long an executor allows for an election, once the owner is given up.
+	// electionWait is how long an executor allows for an election, once the owner is declared dead.
 	electionWait = 30 * time.Second
 	// warnAfter is how long a job waits for its owner or its majority before its programs are told
 	// why.
@@ -184,7 +184,7 @@ func (f *Jobs) PeerUp(peer string, traits Traits) {
 	}
 	l := f.links[peer]
 	if l != nil {
-		l.Resting = traits.Resting // No log depends on that.
+		l.IdleLink = traits.IdleLink // No log depends on that.
 	}
 	switch {
 	case l == nil:

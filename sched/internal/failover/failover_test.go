@@ -18,10 +18,10 @@ var theJob = model.JobID{1}
 type rig struct {
 	*Jobs
 	t    *testing.T
-	lost []string // peers that were given up, "job" if the job was closed, and "ownership" if it was yielded
+	lost []string // peers that were declared dead, "job" if the job was closed, and "ownership" if it was yielded
 }
 
-var giveUpAfter = msg.GiveUpAfter(msg.DefaultGrace)
+var giveUpAfter = msg.DeadAfter(msg.DefaultGrace)
 
 func detachedJob() *job.State {
 	s := job.New(theJob)
@@ -37,7 +37,7 @@ func (r *rig) begin(now time.Time, core Core, self string, disk bool) {
 
 func (r *rig) PeerUp(peer string, works, leaving bool) {
 	r.peers.Up(peer, 0)
-	r.Jobs.PeerUp(peer, Traits{Works: works, Leaving: leaving})
+	r.Jobs.PeerUp(peer, Traits{HasCPUs: works, Leaving: leaving})
 }
 
 func (r *rig) PeerDown(peer string) { r.peers.Down(peer, "cut") }

@@ -12,8 +12,8 @@ import (
 
 // Traits say what part a linked peer can take in the log of a job.
 type Traits struct {
-	// Works says that the peer offers CPUs.
-	Works bool
+	// HasCPUs says that the peer offers CPUs.
+	HasCPUs bool
 	// Leaving says that it drains.
 	Leaving bool
 	// Transient says that its machine may go at any time.
@@ -21,13 +21,13 @@ type Traits struct {
 	// Client says that it offers no resources. It is transient too, and may know its own user's jobs
 	// only.
 	Client bool
-	// Resting says that its connection is closed while idle, so a message to it costs a dial.
-	Resting bool
+	// IdleLink says that its connection is closed while idle, so a message to it costs a dial.
+	IdleLink bool
 }
 
 // stays reports whether the peer can be expected to remain in the cluster and do work, so that it could own
 // a job for long.
-func (t Traits) stays() bool { return t.Works && !t.Leaving && !t.Transient && !t.Client }
+func (t Traits) stays() bool { return t.HasCPUs && !t.Leaving && !t.Transient && !t.Client }
 
 // HealthOf translates what is known of a peer's presence into the health by which a replicated log judges
 // its voters.

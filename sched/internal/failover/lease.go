@@ -8,8 +8,8 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// Direct calls of an actor pass no owner, so nothing fences an incarnation whose peer was given up. They therefore run
-// under a lease. It lasts for the grace period from the moment at which the peer last had an owner that can commit,
+// Direct calls of an actor pass no owner, so nothing fences an incarnation whose peer was declared dead. They therefore
+// run under a lease. It lasts for the grace period from the moment at which the peer last had an owner that can commit,
 // and so ends before any owner starts the next incarnation.
 //
 // An owner that is not replaceable is itself waited for that long, and then its followers need time to elect another.

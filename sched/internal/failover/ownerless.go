@@ -16,7 +16,7 @@ import (
 const maxEnded = 1 << 12
 
 // ownerWait is how long the followers may take to give an owner up, and to elect another.
-func (f *Jobs) ownerWait() time.Duration { return msg.GiveUpAfter(f.step.Grace) + electionWait }
+func (f *Jobs) ownerWait() time.Duration { return msg.DeadAfter(f.step.Grace) + electionWait }
 
 // awaitOwner begins the wait, and looks among the job's followers for the next owner.
 func (s *Session) awaitOwner() {
@@ -112,7 +112,7 @@ func (s *Session) over(from string, m *msg.JobOver) {
 	switch {
 	case s == nil || s.id != m.Session:
 	case s.HasNoLog() && s.owner == from:
-		if m.Reason == GivenUp && s.joined { // The owner has admitted the session since it wrote that.
+		if m.Reason == DeclaredDead && s.joined { // The owner has admitted the session since it wrote that.
 			s.f.send(from, &msg.Rejoin{Job: m.Job, Term: s.last.Term})
 		}
 		s.f.core.Close(m.Job, m.Reason, m.Force)

@@ -170,8 +170,8 @@ type View struct {
 	// Owner is the peer that leads the log, or "" if none is in reach.
 	Owner string
 
-	// SilentOwner is the job's last owner, if that is out of reach and is waited for.
-	SilentOwner string
+	// UnreachableOwner is the job's last owner, if that is out of reach and is waited for.
+	UnreachableOwner string
 
 	// Stalled says that this peer owns the job and cannot commit.
 	Stalled bool
@@ -207,7 +207,7 @@ func (c *Replica) View() View {
 	if s := c.state; s != nil {
 		v.Info, v.Pending, v.Finished, v.Failed = s.Info, s.Load.Calls, s.Finished, s.Failed
 		if s.Owner != c.f.self && c.f.peers.Get(s.Owner).WaitedFor() {
-			v.SilentOwner = s.Owner
+			v.UnreachableOwner = s.Owner
 		}
 	}
 	v.LastTerm, v.LastIndex = c.log.Position()

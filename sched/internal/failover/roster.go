@@ -18,8 +18,8 @@ const firstTerm = 1
 // follow it.
 const expiredSeq = math.MaxUint64
 
-// GivenUp is the reason of the one JobOver that does not say that a job is over. It is part of the protocol.
-const GivenUp = "its owner had declared this peer dead"
+// DeclaredDead is the reason of the one JobOver that does not say that a job is over. It is part of the protocol.
+const DeclaredDead = "its owner had declared this peer dead"
 
 // Roster is the owner's side of a job's sessions. Every job has one, for as long as this peer owns it.
 type Roster struct {
@@ -127,7 +127,7 @@ func (r *Roster) expectAnswer(peer string) {
 		return
 	}
 	unanswered := func() bool { return r.executors[peer] == x && r.f.links[peer] == l }
-	r.f.step.AfterIf(msg.GiveUpAfter(r.f.step.Grace), unanswered, func() {
+	r.f.step.AfterIf(msg.DeadAfter(r.f.step.Grace), unanswered, func() {
 		if r.mayExpire() {
 			r.expire(peer, "it does not answer about this job")
 		}
@@ -167,13 +167,13 @@ func (f *Jobs) rejoin(from string, m *msg.Rejoin) {
 	case r == nil:
 		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: "it has ended at its owner"})
 	case r.marks.Heard(from).Session != m.Session || r.marks.Heard(from).N == expiredSeq:
-		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: GivenUp, Force: true})
+		f.send(from, &msg.JobOver{Job: m.Job, Session: m.Session, Reason: DeclaredDead, Force: true})
 	}
 }
 
 // rejoin takes a peer's answer to the owner's call, which names the session that it has for the
 // job, or 0. A known session goes on with its tasks. A new one means that the tasks of the old one
-// are lost, and one that was given up is told to end.
+// are lost, and one that was declared dead is told to end.
 func (r *Roster) rejoin(peer string, session uint64) {
 	mark := r.marks.Heard(peer)
 	switch {
@@ -181,7 +181,7 @@ func (r *Roster) rejoin(peer string, session uint64) {
 		r.lacksJob(peer)
 		return
 	case session == mark.Session && mark.N == expiredSeq:
-		r.f.send(peer, &msg.JobOver{Job: r.id, Reason: GivenUp, Force: true})
+		r.f.send(peer, &msg.JobOver{Job: r.id, Reason: DeclaredDead, Force: true})
 		r.owner.Joined(peer, false)
 		return
 	case !r.mode().HasLog() && r.executors[peer] == nil: // It was never told of the job.

@@ -12,7 +12,7 @@ import (
 // a cluster of two, its own machine is enough. A job does not move to a draining or transient peer, whose script
 // depends on another owner.
 //
-// Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after msg.GiveUpAfter
+// Two copies of a script must never run at once, so it runs under a lease. Its peer kills it after msg.DeadAfter
 // without an owner that can commit, and an owner waits out the lease before it starts the next copy.
 
 // handOverPause is how long an owner keeps a job after a handover has failed, since each failure stalls the job.
@@ -60,15 +60,15 @@ func (c *Replica) scriptAt(peer string) *job.Task {
 // noticeSkew is by how much two peers may differ in noticing a silence, with the time for a vote.
 const noticeSkew = 12 * time.Second
 
-// electionTime is how long after the grace period a job with a silent owner has the next one.
+// electionTime is how long after the grace period a job with an unreachable owner has the next one.
 func electionTime(grace time.Duration) time.Duration {
-	return msg.GiveUpAfter(grace) - grace + noticeSkew
+	return msg.DeadAfter(grace) - grace + noticeSkew
 }
 
 // scriptWait is how long an owner waits for a script that it cannot reach. The script's peer may have noticed the loss
 // later, and have had a follower in reach since.
 func scriptWait(grace time.Duration) time.Duration {
-	return msg.SlowestNotice + msg.GiveUpAfter(grace) + electionTime(grace)
+	return msg.SlowestNotice + msg.DeadAfter(grace) + electionTime(grace)
 }
 
 // OwnerlessSince says since when a job has had no owner in reach that can commit; zero if it has one. The time

@@ -54,5 +54,5 @@ func (c *Replica) audience() []string {
 // release that does not seek, because their connections are never closed while idle.
 func (f *Jobs) isWorthTelling(peer string) bool {
 	l := f.links[peer]
-	return !l.Resting || f.step.Now.Before(l.seeksUntil)
+	return !l.IdleLink || f.step.Now.Before(l.seeksUntil)
 }

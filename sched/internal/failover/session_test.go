@@ -66,7 +66,7 @@ func TestASessionThatEndsOnAnOutdatedWordSaysSo(t *testing.T) {
 	r := newRig(t)
 	s := r.Jobs.Open(theJob, "a", false)
 	r.answers("a", &msg.Owns{Job: theJob, Term: 1, NoLog: true, Session: s.id - 1}, "Rejoin")
-	r.answers("a", &msg.JobOver{Job: theJob, Session: s.id, Reason: GivenUp, Force: true}, "Rejoin")
+	r.answers("a", &msg.JobOver{Job: theJob, Session: s.id, Reason: DeclaredDead, Force: true}, "Rejoin")
 	r.wait(0, "job")
 }
 

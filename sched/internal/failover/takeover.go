@@ -164,7 +164,7 @@ func (c *Replica) dropRoster() {
 	c.roster = nil
 }
 
-// keepFarewell has the last Owns of this owner repeated on its executors' next links. One that is silent now may
+// keepFarewell has the last Owns of this owner repeated on its executors' next links. One that is unreachable now may
 // not know the present followers, and so would believe none of them.
 func (c *Replica) keepFarewell(last msg.Owns) {
 	f, id, kept := c.f, c.id, &farewell{to: map[string]*msg.Owns{}}

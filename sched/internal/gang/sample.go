@@ -13,8 +13,8 @@ const (
 	askLeast     = 32
 	askPerBundle = 4
 
-	// Where links rest, rounds grow only to askMostTimes the first. askBlind of the peers are then chosen at random,
-	// because gossip does not say where short tasks run.
+	// Where links are idle, rounds grow only to askMostTimes the first. askBlind of the peers are then chosen at
+	// random, because gossip does not say where short tasks run.
 	askMostTimes = 4
 	askBlind     = 2
 
@@ -24,8 +24,8 @@ const (
 
 // Prospect is what an owner knows of a peer that it has not asked.
 type Prospect struct {
-	// Rests says that a question to the peer costs a dial.
-	Rests bool
+	// IdleLink says that a question to the peer costs a dial.
+	IdleLink bool
 	// Free is what was free there by the last gossip, or nil.
 	Free map[string]model.Quantity
 }
@@ -43,7 +43,7 @@ func (p *Placer) sample(wants []*want) []Machine {
 	all := slices.DeleteFunc(slices.Clone(p.machines), func(m Machine) bool {
 		return m.Peer == p.self || !useful[m.Peer]
 	})
-	connected := slices.DeleteFunc(slices.Clone(all), func(m Machine) bool { return p.host.Prospect(m.Peer).Rests })
+	connected := slices.DeleteFunc(slices.Clone(all), func(m Machine) bool { return p.host.Prospect(m.Peer).IdleLink })
 	p.step.Rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
 	first := max(askLeast, askPerBundle*bundles)
 	most := first << min(p.failures, 10)
@@ -64,7 +64,7 @@ func (p *Placer) sample(wants []*want) []Machine {
 
 // fewestDials reorders shuffled peers, so that a group which waits long does not connect its owner to all of them.
 // After a few at random come the promising ones, and then the connected ones. These keep their order, so the same
-// are asked in each round and the links to the others can rest.
+// are asked in each round and the links to the others can go idle.
 func (p *Placer) fewestDials(wants []*want, shuffled, connected []Machine) (ordered []Machine) {
 	listed := map[string]bool{}
 	for _, m := range slices.Concat(shuffled[:askBlind], p.promising(wants, shuffled), connected, shuffled) {

@@ -10,7 +10,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// fullCluster is the host of a placer among a thousand busy peers, whose links rest after 30 idle seconds.
+// fullCluster is the host of a placer among a thousand busy peers, whose links go idle after 30 unused seconds.
 type fullCluster struct {
 	onePeer
 	step    *msg.Step
@@ -27,7 +27,7 @@ func (*fullCluster) Machines() (all []Machine) {
 }
 
 func (h *fullCluster) Prospect(peer string) Prospect {
-	p := Prospect{Rests: h.step.Now.Sub(h.asked[peer]) > 30*time.Second}
+	p := Prospect{IdleLink: h.step.Now.Sub(h.asked[peer]) > 30*time.Second}
 	if peer == h.free {
 		p.Free = oneCPU.Amounts
 	}
@@ -67,7 +67,7 @@ func TestAGroupThatWaitsLongKeepsFewLinksAwakeAndFindsRoom(t *testing.T) {
 
 	awake := 0
 	for _, m := range host.Machines() {
-		if host.Prospect(m.Peer).Rests {
+		if host.Prospect(m.Peer).IdleLink {
 			host.free = m.Peer
 		} else {
 			awake++
@@ -93,7 +93,7 @@ func (h *mixedCluster) Machines() []Machine {
 	return all
 }
 
-func (*mixedCluster) Prospect(string) Prospect { return Prospect{Rests: true, Free: oneCPU.Amounts} }
+func (*mixedCluster) Prospect(string) Prospect { return Prospect{IdleLink: true, Free: oneCPU.Amounts} }
 
 func TestARoundAsksAllPeersThatAScarceBundleFits(t *testing.T) {
 	step := &msg.Step{Now: time.Unix(1000, 0), Rand: rand.New(rand.NewPCG(1, 1))}

@@ -69,7 +69,7 @@ func (t *task) awaitsHolder() bool {
 
 // inFetchGrace reports whether a failed fetch of obj is not to count against the limit of tries,
 // because a link may be broken. The owner does not see the links between other peers. So it waits
-// for the bytes as long as it would for a silent peer, unless making them again may help. denied
+// for the bytes as long as it would for an unreachable peer, unless making them again may help. denied
 // are the holders that said that they lack the object. remade says that making it again has been
 // tried, or is no remedy.
 func (o *Owner) inFetchGrace(obj *job.Object, denied []string, remade bool) bool {
@@ -83,7 +83,7 @@ func (o *Owner) inFetchGrace(obj *job.Object, denied []string, remade bool) bool
 	if obj.Lost() || slices.ContainsFunc(denied, obj.IsAt) || !remade && obj.CanBeMadeElsewhere() {
 		return false
 	}
-	id, now, limit := obj.ID, o.g.step.Now, msg.GiveUpAfter(o.g.step.Grace)
+	id, now, limit := obj.ID, o.g.step.Now, msg.DeadAfter(o.g.step.Grace)
 	if o.unfetched[id].IsZero() {
 		o.unfetched[id] = now
 		o.after(2*limit, func() { // the tries that count are over by then
@@ -136,7 +136,7 @@ func (o *Owner) lacksOnlyPath(id model.ObjectID, denied []string, why *model.Fai
 	})
 }
 
-// wantLater asks for an object again once its holder is back or given up.
+// wantLater asks for an object again once its holder is back or declared dead.
 func (o *Owner) wantLater(w *msg.Want) {
 	o.putOff[w] = true
 	o.after(holderPause, func() {

@@ -119,9 +119,9 @@ func (o *Owner) secureActorOf(id model.TaskID) {
 	}
 }
 
-// Resting counts the actors of the class that wait for a place, have a checkpoint, and have no call.
+// IdleActors counts the actors of the class that wait for a place, have a checkpoint, and have no call.
 // They are idle, so no machine needs to be started for them.
-func (cl *Class) Resting() (n int) {
+func (cl *Class) IdleActors() (n int) {
 	if cl == nil || !cl.state.Options.Checkpoints() {
 		return 0
 	}

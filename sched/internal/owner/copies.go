@@ -143,8 +143,8 @@ func (c *copies) safe(obj *job.Object, except string) (n int) {
 // isAtHand reports whether a peer stays, and can be reached now.
 func (c *copies) isAtHand(peer string) bool { return c.g.isLinked(peer) && c.stays(peer) }
 
-// kept counts the copies that need no replacement. A silent peer is waited for, but not for a medium value: its copy
-// is cheap, and the other keeper may be lost next.
+// kept counts the copies that need no replacement. An unreachable peer is waited for, but not for a medium value: its
+// copy is cheap, and the other keeper may be lost next.
 func (c *copies) kept(obj *job.Object) (n int) {
 	if !msg.IsMedium(obj.Value.Size) || c.g.holderInReach(obj) == "" {
 		return c.safe(obj, "")
@@ -211,15 +211,15 @@ func (c *copies) isOnlyOnMissingDisks(obj *job.Object) bool {
 	})
 }
 
-// keepSpares stops other peers from evicting their copies of what a silent peer keeps. If that peer is given
+// keepSpares stops other peers from evicting their copies of what an unreachable peer keeps. If that peer is given
 // up, they are the last ones.
-func (c *copies) keepSpares(silent string) {
-	for _, obj := range c.o.State.CopiesAt(silent) {
+func (c *copies) keepSpares(unreachable string) {
+	for _, obj := range c.o.State.CopiesAt(unreachable) {
 		if msg.IsMedium(obj.Value.Size) {
 			c.spread(obj)
 		}
 		switch self := c.g.cfg.Self; {
-		case !obj.Needed() || c.safe(obj, silent) > 0:
+		case !obj.Needed() || c.safe(obj, unreachable) > 0:
 		case obj.IsAt(self):
 			c.ask(obj.Source(), self)
 		default:

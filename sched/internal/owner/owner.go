@@ -89,7 +89,7 @@ type Owner struct {
 	lasting map[model.ProcID]bool
 
 	// absent has the peers whose link has ended and that are still waited for. A peer leaves it
-	// with its next Inventory, or when it is given up.
+	// with its next Inventory, or when it is declared dead.
 	absent map[string]bool
 
 	// putOff has the open requests that the job's state does not know: see wantLater and wantSafe.

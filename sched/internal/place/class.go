@@ -77,10 +77,10 @@ type Class struct {
 	// runs on all.
 	builds []string
 
-	// silent are the peers that had the resources for the class, and had not refused it, when they lost
+	// unreachable are the peers that had the resources for the class, and had not refused it, when they lost
 	// their links. While one of them may come back, tasks that all others have refused wait and do not
 	// fail.
-	silent []string
+	unreachable []string
 
 	// inherited says that the job began at another peer. Then even this peer may lack a build of
 	// its program.
@@ -249,7 +249,7 @@ func (pl *Placer) Define(spec *msg.ClassOf, builds []string, inherited bool, own
 	cl.here = target{peer: &pl.self, class: cl}
 	for _, p := range pl.unreachable {
 		if pl.awaits(p.id) && cl.mayYetRun(p) {
-			cl.silent = append(cl.silent, p.id)
+			cl.unreachable = append(cl.unreachable, p.id)
 		}
 	}
 	pl.classes = append(pl.classes, cl)

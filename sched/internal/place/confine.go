@@ -95,7 +95,7 @@ func (pl *Placer) Machines(builds []string, inherited bool) []gang.Machine {
 // Prospect says what is known of another peer without asking it.
 func (pl *Placer) Prospect(id string) gang.Prospect {
 	if p := pl.peers[id]; p != nil {
-		return gang.Prospect{Rests: p.resting, Free: p.free}
+		return gang.Prospect{IdleLink: p.idle, Free: p.free}
 	}
 	return gang.Prospect{}
 }

@@ -121,8 +121,8 @@ type peer struct {
 	// backAt is when the peer has returned after a loss of its link, or zero.
 	backAt time.Time
 
-	// resting says that the peer's link is idle and has no connection now, so a message costs a dial.
-	resting bool
+	// idle says that the peer's link is idle and has no connection now, so a message costs a dial.
+	idle bool
 
 	// rtt is the round trip to the peer, and rate how many bytes a second come from it. Each is 0
 	// until it was measured.
@@ -196,12 +196,12 @@ func (pl *Placer) PeerUp(e *msg.PeerUp) (changed bool) {
 	}
 	was := *p
 	p.totals, p.labels, p.platform = e.Totals, msg.LabelsOf(e.Peer, e.Labels), e.Platform
-	p.resting, p.rumouredDead = e.Resting, e.Doubted
+	p.idle, p.rumouredDead = e.IdleLink, e.Doubted
 	p.offers = anyOf(e.Totals)
 	p.transient = e.Transient
 	p.hasGPUs = e.Totals[model.GPU] > 0
 	// A call for bids wakes links. If that ended the pause between calls, each would wake more.
-	changed = isNew || was.resting == p.resting || !p.suitsAs(&was)
+	changed = isNew || was.idle == p.idle || !p.suitsAs(&was)
 	if changed {
 		pl.topologyChanged()
 	}

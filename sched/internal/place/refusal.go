@@ -136,9 +136,9 @@ func (cl *Class) reviewRefusals() {
 // awaitHealthy notes that a peer has lost its link. If it had not refused the class, its tasks wait for it
 // rather than fail at the others.
 func (cl *Class) awaitHealthy(p *peer) {
-	cl.silent = slices.DeleteFunc(cl.silent, func(id string) bool { return id == p.id || !cl.pl.awaits(id) })
+	cl.unreachable = slices.DeleteFunc(cl.unreachable, func(id string) bool { return id == p.id || !cl.pl.awaits(id) })
 	if cl.mayYetRun(p) {
-		cl.silent = append(cl.silent, p.id)
+		cl.unreachable = append(cl.unreachable, p.id)
 	}
 }
 
@@ -156,10 +156,10 @@ func (cl *Class) couldRunAt(p *peer) bool {
 	return selected && allowed && p.runs(cl.builds) && p.fits(&cl.opts)
 }
 
-// awaitsReturn reports whether a peer that had not refused is silent or rumoured dead, and may come back.
+// awaitsReturn reports whether a peer that had not refused is unreachable or rumoured dead, and may come back.
 func (cl *Class) awaitsReturn() bool {
 	isDoubted := func(p *peer) bool { return p.rumouredDead && cl.mayYetRun(p) }
-	return slices.ContainsFunc(cl.silent, cl.pl.awaits) || slices.ContainsFunc(cl.pl.peerOrder, isDoubted)
+	return slices.ContainsFunc(cl.unreachable, cl.pl.awaits) || slices.ContainsFunc(cl.pl.peerOrder, isDoubted)
 }
 
 // chooseAvoided avoids the peers whose pause has not run out. If that would leave none, it avoids only

@@ -121,7 +121,7 @@ func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
 	at := t.Failures.At
 	mayReturn := func(id string) bool { return at[id] < at[p.id] && cl.pl.awaits(id) }
-	return hasFailedAt(t, p) && (slices.ContainsFunc(cl.silent, mayReturn) || cl.hasPeer(func(q *peer) bool {
+	return hasFailedAt(t, p) && (slices.ContainsFunc(cl.unreachable, mayReturn) || cl.hasPeer(func(q *peer) bool {
 		wait := lastAttemptWait
 		if hasFailedAt(t, q) { // q may itself have been waiting for an untried peer, and needs time to bid after that.
 			wait += idleMost

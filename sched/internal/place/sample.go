@@ -46,7 +46,7 @@ func (cl *Class) sample(ask []*peer) []*peer {
 	picked = fill(picked, limit*3/4, ask, cl.ranLatelyAt)
 	// A dial is worth its time only once a round has brought too little, or to spread the tasks.
 	if cl.backoff == 0 && cl.opts.Strategy.Kind != model.StrategySpread {
-		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.resting && !cl.hasFilled(p) })
+		picked = fill(picked, limit, ask, func(p *peer) bool { return !p.idle && !cl.hasFilled(p) })
 	}
 	picked = fill(picked, limit, ask, func(p *peer) bool { return !cl.hasFilled(p) })
 	picked = fill(picked, limit, ask, func(*peer) bool { return true })

@@ -13,7 +13,7 @@ import (
 
 // MaxRows bounds the rows of peers without a link: a new row first has some forgotten. The mesh bounds
 // the linked ones. Three quarters of it must hold the largest cluster, which may fall silent all at once.
-// A forgotten peer that is needed again is silent anew, so it is only given up later.
+// A forgotten peer that is needed again is unreachable anew, so it is only declared dead later.
 const MaxRows = 1 << 14
 
 // Table is what one peer holds to be true of the others.
@@ -45,7 +45,7 @@ func New(step *msg.Step, changed func(peer string)) *Table {
 	return &Table{step: step, changed: changed, rows: map[string]*row{}, unmet: map[string]bool{}}
 }
 
-// Get returns a peer's row. An unknown peer is silent.
+// Get returns a peer's row. An unknown peer is unreachable.
 func (t *Table) Get(peer string) msg.Presence {
 	if r := t.rows[peer]; r != nil {
 		return r.Presence
@@ -119,7 +119,7 @@ func (t *Table) Down(peer, reason string) {
 }
 
 // Dead takes evidence that a peer has died. It is ignored if the peer is linked, or if it is about an
-// earlier run of the peer than the latest that is known. Evidence that is no proof only makes a silent peer
+// earlier run of the peer than the latest that is known. Evidence that is no proof only makes an unreachable peer
 // suspect.
 func (t *Table) Dead(e *msg.PeerDead) {
 	if t.Watch(e.Peer).Alive() {
@@ -133,11 +133,11 @@ func (t *Table) Dead(e *msg.PeerDead) {
 		r = t.laterRun(r, e.Incarnation)
 	}
 	switch {
-	case e.Word == msg.ProofGoodbye && (r.incarnation == 0 || r.incarnation != r.Incarnation):
+	case e.Notice == msg.ProofGoodbye && (r.incarnation == 0 || r.incarnation != r.Incarnation):
 		// A goodbye of a run that had no link to this process is no proof: see Presence.TookLeave.
 		r.TookLeave = true
-	case e.Word != msg.NoProof:
-		t.prove(r, e.Word, e.Reason)
+	case e.Notice != msg.NoProof:
+		t.prove(r, e.Notice, e.Reason)
 	case e.Exited:
 		t.prove(r, msg.ProofGoodbye, e.Reason)
 	case e.Refused:
@@ -159,14 +159,14 @@ func (t *Table) laterRun(r *row, incarnation uint64) *row {
 	return r
 }
 
-// beginSilence marks a peer as silent, and sets the timer that gives it up after the grace period.
+// beginSilence marks a peer as unreachable, and sets the timer that declares it dead after the grace period.
 func (t *Table) beginSilence(r *row, reason string) {
 	r.Unlink()
 	r.Reason = reason
 	r.Since = t.step.Now
 	grace := cmp.Or(t.step.Grace, msg.DefaultGrace)
-	stillSilent := func() bool { return t.rows[r.Peer] == r && r.WaitedFor() }
-	t.step.AfterIf(msg.GiveUpAfter(grace), stillSilent, func() {
+	stillUnreachable := func() bool { return t.rows[r.Peer] == r && r.WaitedFor() }
+	t.step.AfterIf(msg.DeadAfter(grace), stillUnreachable, func() {
 		t.prove(r, msg.ProofGrace, "it has been unreachable for over "+grace.String())
 	})
 }
@@ -189,7 +189,7 @@ func (t *Table) add(peer string) *row {
 	return t.rows[peer]
 }
 
-// forget drops the oldest rows of peers that are gone, up to half of MaxRows. A silent peer's row has the
+// forget drops the oldest rows of peers that are gone, up to half of MaxRows. An unreachable peer's row has the
 // timer for which jobs wait. So the oldest of those go only as far as a quarter of MaxRows must be freed.
 func (t *Table) forget() {
 	unlinked := slices.DeleteFunc(t.All(), msg.Presence.Alive)

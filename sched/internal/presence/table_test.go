@@ -41,14 +41,14 @@ func TestWhatEvidenceProves(t *testing.T) {
 		state    msg.PeerState
 		proof    msg.Proof
 	}{
-		"a missed deadline": {evidence{{}}, msg.Silent, msg.NoProof},
-		"a refusal":         {evidence{{Refused: true}}, msg.GivenUp, msg.ProofRefusal},
+		"a missed deadline": {evidence{{}}, msg.Unreachable, msg.NoProof},
+		"a refusal":         {evidence{{Refused: true}}, msg.DeclaredDead, msg.ProofRefusal},
 		"a goodbye":         {evidence{{Exited: true}, {Refused: true}}, msg.Left, msg.ProofGoodbye},
-		"one passed on":     {evidence{{Word: msg.ProofGoodbye, Incarnation: 5}}, msg.Left, msg.ProofGoodbye},
-		"a person":          {evidence{{Word: msg.ProofPerson}}, msg.GivenUp, msg.ProofPerson},
-		"the provider":      {evidence{{Exited: true}, {Word: msg.ProofProvider}}, msg.Left, msg.ProofProvider},
-		"an earlier run":    {evidence{{Word: msg.ProofProvider, Incarnation: 4}}, msg.Silent, msg.NoProof},
-		"a later run":       {evidence{{Word: msg.ProofPerson}, {Incarnation: 6}}, msg.Silent, msg.NoProof},
+		"one passed on":     {evidence{{Notice: msg.ProofGoodbye, Incarnation: 5}}, msg.Left, msg.ProofGoodbye},
+		"a person":          {evidence{{Notice: msg.ProofPerson}}, msg.DeclaredDead, msg.ProofPerson},
+		"the provider":      {evidence{{Exited: true}, {Notice: msg.ProofProvider}}, msg.Left, msg.ProofProvider},
+		"an earlier run":    {evidence{{Notice: msg.ProofProvider, Incarnation: 4}}, msg.Unreachable, msg.NoProof},
+		"a later run":       {evidence{{Notice: msg.ProofPerson}, {Incarnation: 6}}, msg.Unreachable, msg.NoProof},
 	} {
 		table := newTable()
 		give := func() msg.Presence {
@@ -72,11 +72,11 @@ func TestWhatEvidenceProves(t *testing.T) {
 func TestTheThreeQuestions(t *testing.T) {
 	type answers struct{ waitedFor, mayRun, mayReturn bool }
 	for evidence, want := range map[msg.PeerDead]answers{
-		{}:                        {waitedFor: true, mayRun: true, mayReturn: true},
-		{Refused: true}:           {mayRun: true, mayReturn: true},
-		{Exited: true}:            {mayReturn: true},
-		{Word: msg.ProofPerson}:   {},
-		{Word: msg.ProofProvider}: {},
+		{}:                          {waitedFor: true, mayRun: true, mayReturn: true},
+		{Refused: true}:             {mayRun: true, mayReturn: true},
+		{Exited: true}:              {mayReturn: true},
+		{Notice: msg.ProofPerson}:   {},
+		{Notice: msg.ProofProvider}: {},
 	} {
 		table := newTable()
 		table.Up("p", 5)
@@ -92,7 +92,7 @@ func TestTheThreeQuestions(t *testing.T) {
 
 func TestARememberedGoodbyeExplainsButDoesNotProve(t *testing.T) {
 	table := newTable()
-	table.Dead(&msg.PeerDead{Peer: "p", Word: msg.ProofGoodbye, Incarnation: 5})
+	table.Dead(&msg.PeerDead{Peer: "p", Notice: msg.ProofGoodbye, Incarnation: 5})
 	if p := table.Get("p"); p.Gone() || p.Missed() {
 		t.Errorf("%+v", p)
 	}
@@ -108,7 +108,7 @@ func TestEachSilenceHasAWholeGracePeriod(t *testing.T) {
 			t.Fatalf("within the grace period: %+v", p)
 		}
 	}
-	table.pass(msg.GiveUpAfter(0) - msg.DefaultGrace)
+	table.pass(msg.DeadAfter(0) - msg.DefaultGrace)
 	if p := table.Get("p"); !p.Gone() || !p.MayRun() || !p.Missed() {
 		t.Errorf("after it: %+v", p)
 	}
@@ -142,7 +142,7 @@ func TestSilentPeersOfALargeClusterAreGivenUp(t *testing.T) {
 		table.Goodbye(id)
 		table.Down(id, "closed")
 	}
-	table.pass(msg.GiveUpAfter(0))
+	table.pass(msg.DeadAfter(0))
 	for i := range peers {
 		if p := table.Get(strconv.Itoa(i)); !p.Gone() {
 			t.Fatalf("peer %d is %+v", i, p)

@@ -27,7 +27,7 @@
 // whether the name is still in use, and the leader asks it before it says so or gives the name to another job.
 // Each claim has a fencing number, and an answer about one claim never ends a later one.
 //
-// A name is also free when all peers that could have its job are given up. If one of them was only cut off, it
+// A name is also free when all peers that could have its job are declared dead. If one of them was only cut off, it
 // reports its names when it is back. Those that have a later claim are lost, and their holders end. A peer with
 // names reports to every new leader, which gives no name away until all connected peers have reported. A new
 // registry hears from all, and so learns of names that are older than itself.

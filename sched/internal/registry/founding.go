@@ -65,7 +65,7 @@ func (d *Registry) found() {
 }
 
 // awaitedAcquaintances lists the remembered peers that have to be heard before a founding. Every peer stores the
-// charter, so one in reach speaks for those that are given up.
+// charter, so one in reach speaks for those that are declared dead.
 func (d *Registry) awaitedAcquaintances() (peers []string) {
 	isAlone := !slices.ContainsFunc(d.remembered, d.reaches)
 	for _, peer := range d.remembered {
@@ -92,7 +92,7 @@ func (d *Registry) foundingObstacle() string {
 	}
 	for _, peer := range d.linkedPeers() {
 		switch l := d.links[peer]; {
-		case l.rests: // The connected peers would have passed its charter on.
+		case l.isIdle: // The connected peers would have passed its charter on.
 		case l.status == nil:
 			return fmt.Sprintf("peer %s has not said whether it knows of a name registry", peer)
 		case l.status.Standing == msg.Joining && d.standing == msg.Joined:

@@ -21,7 +21,7 @@ var (
 // faults is one kind of trouble. In none is a person or a provider wrong.
 type faults struct {
 	name    string
-	givesUp bool // A peer may be given up while it runs.
+	givesUp bool // A peer may be declared dead while it runs.
 	loses   bool // All copies of a change may be lost.
 	once    func(w *world)
 }
@@ -73,7 +73,7 @@ var allFaults = []faults{
 		case dice == 2:
 			m.drain()
 		case dice == 3 && !m.d.View().Orphaned: // The loss of the last copy belongs to "several end for good".
-			w.end(msg.PeerDead{Word: msg.ProofProvider}, m)
+			w.end(msg.PeerDead{Notice: msg.ProofProvider}, m)
 		default:
 			w.end(msg.PeerDead{Refused: true}, m)
 			w.run(w.aWhile(msg.DefaultGrace))
@@ -113,7 +113,7 @@ var allFaults = []faults{
 		stays := w.oneOf(ending)
 		ending = slices.DeleteFunc(ending, func(m *machine) bool { return m == stays || w.rand.IntN(3) == 0 })
 		for _, m := range ending {
-			w.end(msg.PeerDead{Word: msg.ProofProvider}, m)
+			w.end(msg.PeerDead{Notice: msg.ProofProvider}, m)
 			w.run(w.aWhile(2 * time.Second))
 		}
 		for range ending {
@@ -125,7 +125,7 @@ var allFaults = []faults{
 // TestInvariants holds the registry to these invariants, while programs at all peers use it under faults:
 //
 //  1. One registry is founded. Any later generation inherits from it.
-//  2. No two living actors have one name, unless the first one's peer was given up. Then the one with the
+//  2. No two living actors have one name, unless the first one's peer was declared dead. Then the one with the
 //     earlier claim ends.
 //  3. The history of puts, gets and deletes is linearizable, unless most voters were lost for good.
 //  4. When the faults stop, every request is answered, the voters are as many as can be, and all comes to rest.
@@ -169,11 +169,11 @@ type programs struct {
 var contested = []msg.Key{nameKey("a"), nameKey("b"), nameKey("c")}
 
 func tryInvariants(t *testing.T, seed uint64, f faults) *world {
-	size, rests := 1+int(seed%6), seed/6%2 == 1
-	if rests {
+	size, isIdle := 1+int(seed%6), seed/6%2 == 1
+	if isIdle {
 		size += 2
 	}
-	w := startWorld(t, seed, size, rests)
+	w := startWorld(t, seed, size, isIdle)
 	p := &programs{world: w, faults: f, history: map[string][]porcupine.Operation{}, open: map[string]int{}}
 	w.clock.After(w.aWhile(time.Minute), p.act)
 	for range 12 {

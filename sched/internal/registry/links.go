@@ -8,7 +8,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// This file keeps track of the peers in reach, and of what each has been told. In a large cluster most links rest,
+// This file keeps track of the peers in reach, and of what each has been told. In a large cluster most links are idle,
 // and a message on one costs a dial. So a status goes only to the connected peers, which pass a new charter on. Any
 // other peer gets it when its link wakes.
 
@@ -22,8 +22,8 @@ type link struct {
 	// status is the last one that came on this link, or nil.
 	status *msg.RegistryStatus
 
-	// rests says that the link has no connection. waking says that it has been sent a message since.
-	rests, waking bool
+	// isIdle says that the link has no connection. waking says that it has been sent a message since.
+	isIdle, waking bool
 
 	// told is the edition of this peer's status that the other was last sent.
 	told uint64
@@ -43,8 +43,8 @@ func (d *Registry) peerUp(e *msg.PeerUp) {
 			d.rejoinedAt = d.step.Now
 		}
 	}
-	if l.rests != e.Resting {
-		l.rests = e.Resting
+	if l.isIdle != e.IdleLink {
+		l.isIdle = e.IdleLink
 		l.waking = false
 	}
 	if d.isOwedStatus(l) {
@@ -52,7 +52,7 @@ func (d *Registry) peerUp(e *msg.PeerUp) {
 	}
 	if isNew {
 		d.peerChanged(e.Peer)
-	} else if d.voter != nil { // PeerChanged would send a heartbeat, and wake a link that has just come to rest.
+	} else if d.voter != nil { // PeerChanged would send a heartbeat, and wake a link that has just gone idle.
 		d.voter.log.Review()
 	}
 }
@@ -114,7 +114,8 @@ func (d *Registry) votersInReach() []string {
 
 // Needs reports whether the link to a peer must keep its connection. Voters need each other once they have stored
 // something. A peer with names or requests needs the leader, and the voters while it knows of none. So it hears of each
-// new leader at once, and a leader that gives it up has watched it. A stranger is needed until one of the two moves.
+// new leader at once, and a leader that declares it dead has watched it. A stranger is needed until one of the two
+// moves.
 func (d *Registry) Needs(peer string) bool {
 	isVoter := slices.Contains(d.charter.Voters, peer)
 	if d.strangers[peer] != nil || (isVoter && d.isNamedVoter() && d.charter.Founding.IsUsed()) {
@@ -142,9 +143,9 @@ func (d *Registry) seek() {
 	}
 }
 
-func (l *link) isAsleep() bool { return l.rests && !l.waking }
+func (l *link) isAsleep() bool { return l.isIdle && !l.waking }
 
-// wake gives a resting link a connection, so that the peer sends its status if that has changed.
+// wake gives an idle link a connection, so that the peer sends its status if that has changed.
 func (d *Registry) wake(peer string) {
 	if l := d.links[peer]; l != nil && l.isAsleep() {
 		d.send(peer, &msg.Registry{Wakes: true})
@@ -171,7 +172,7 @@ func (d *Registry) emit(to string, m *msg.Registry) {
 // isOwedStatus reports whether a peer gets each new status at once. A new registry is worth a dial to every peer,
 // because any of them may have names that it lacks.
 func (d *Registry) isOwedStatus(l *link) bool {
-	return !l.rests || (d.leader != nil && !d.leader.state.ratified && !l.isClient)
+	return !l.isIdle || (d.leader != nil && !d.leader.state.ratified && !l.isClient)
 }
 
 // announce notes that this peer's status has changed, and sends it to the peers that are owed it.

@@ -249,8 +249,8 @@ func (l *leader) checked(from string, a *msg.NameChecked) {
 	l.judge(ck)
 }
 
-// isOut reports whether a peer will never answer a check. A leader that was itself cut off has given up peers whose
-// links are only a little later than those of its majority.
+// isOut reports whether a peer will never answer a check. A leader that was itself cut off has declared peers dead
+// whose links are only a little later than those of its majority.
 func (l *leader) isOut(peer string) bool {
 	if l.d.reaches(peer) {
 		return false

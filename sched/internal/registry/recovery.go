@@ -112,7 +112,7 @@ func (d *Registry) giveUpMissing() {
 		missing = d.remembered
 	}
 	for _, peer := range missing {
-		d.presence.Dead(&msg.PeerDead{Peer: peer, Reason: "it was declared permanently lost", Word: msg.ProofPerson})
+		d.presence.Dead(&msg.PeerDead{Peer: peer, Reason: "it was declared permanently lost", Notice: msg.ProofPerson})
 	}
 	if len(d.linkedPeers()) == 0 { // There is nobody to ask for a newer copy.
 		d.goOn()

@@ -8,7 +8,7 @@ import (
 )
 
 func TestTheFollowerOfTwoGoesOnIfItsLeaderIsLostForGood(t *testing.T) {
-	for _, proof := range []msg.PeerDead{{Word: msg.ProofProvider}, {Word: msg.ProofPerson}} {
+	for _, proof := range []msg.PeerDead{{Notice: msg.ProofProvider}, {Notice: msg.ProofPerson}} {
 		w := newWorld(t, 1, 2)
 		leader, follower := w.machines[0], w.machines[1]
 		actor := follower.actor("a")
@@ -30,7 +30,7 @@ func TestADrainWaitsForTheLastCopyToGoOn(t *testing.T) {
 	leader.put("k", "1")
 	w.cut(leader) // It may have gone on alone, so the follower has to look for newer copies.
 	w.run(10 * time.Second)
-	w.end(msg.PeerDead{Word: msg.ProofProvider}, leader)
+	w.end(msg.PeerDead{Notice: msg.ProofProvider}, leader)
 	fresh := w.add()
 	fresh.start()
 	w.run(500 * time.Millisecond)
@@ -104,7 +104,7 @@ func TestNamesOutliveAllVoters(t *testing.T) {
 	holder := w.late()
 	holder.put("k", "1")
 	actor := holder.actor("a")
-	w.end(msg.PeerDead{Word: msg.ProofProvider}, holder.voters()...)
+	w.end(msg.PeerDead{Notice: msg.ProofProvider}, holder.voters()...)
 	fresh := w.add()
 	fresh.start()
 	fresh.reads("k", "")

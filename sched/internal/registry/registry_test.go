@@ -141,13 +141,13 @@ func TestALateAnswerDoesNotFreeANewClaim(t *testing.T) {
 
 func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 	w := newWorld(t, 1, 5)
-	m, silent := w.machines[0], w.machines[4]
+	m, unreachable := w.machines[0], w.machines[4]
 	m.put("k", "1")
-	silent.actor("former")
-	old := silent.actor("free")
-	silent.kill(nameKey("former"))
+	unreachable.actor("former")
+	old := unreachable.actor("free")
+	unreachable.kill(nameKey("former"))
 	w.run(time.Second)
-	w.cut(silent)
+	w.cut(unreachable)
 	m.actor("fresh")
 	m.actor("former")
 	m.waits(msg.DefaultGrace, "no answer from peer p4")
@@ -156,7 +156,7 @@ func TestANameWaitsOnlyForItsOwnPeer(t *testing.T) {
 	young := m.actor("free")
 	w.cut()
 	w.run(5 * time.Second)
-	if len(w.lost) != 1 || w.lost[0].Name.Holder != old || silent.actor("free") != young {
+	if len(w.lost) != 1 || w.lost[0].Name.Holder != old || unreachable.actor("free") != young {
 		t.Fatalf("these have lost their names: %v", w.lost)
 	}
 }
@@ -215,7 +215,7 @@ func FuzzEntries(f *testing.F) {
 	})
 }
 
-// inLargeWorld founds the registry among peers whose links rest, and gives one of them a name.
+// inLargeWorld founds the registry among peers whose links are idle, and gives one of them a name.
 func inLargeWorld(t *testing.T) (w *world, holder *machine) {
 	w = startWorld(t, 1, 40, true)
 	holder = w.machines[20]
@@ -229,7 +229,7 @@ func inLargeWorld(t *testing.T) (w *world, holder *machine) {
 func TestANewLeaderDialsOnlyThePeersThatUseTheRegistry(t *testing.T) {
 	w, holder := inLargeWorld(t)
 	old := w.machine(holder.d.View().Leader)
-	w.end(msg.PeerDead{Word: msg.ProofProvider}, old)
+	w.end(msg.PeerDead{Notice: msg.ProofProvider}, old)
 	for _, asker := range w.machines[30:32] {
 		if found := asker.ask(msg.FindName, nameKey("a"), "").Holder; found == nil {
 			t.Errorf("%s does not find the name", asker.id)
@@ -249,13 +249,13 @@ func TestANewLeaderDialsOnlyThePeersThatUseTheRegistry(t *testing.T) {
 func TestAPeerWithANameKeepsItsLinkToTheLeaderConnected(t *testing.T) {
 	w, holder := inLargeWorld(t)
 	leader := w.machine(holder.d.View().Leader)
-	if w.wires[[2]*machine{holder, leader}].rests {
-		t.Error("the link rests while the name is in use")
+	if w.wires[[2]*machine{holder, leader}].isIdle {
+		t.Error("the link is idle while the name is in use")
 	}
 	holder.kill(nameKey("a"))
 	w.run(time.Second)
 	w.restIdle()
-	if !w.wires[[2]*machine{holder, leader}].rests {
+	if !w.wires[[2]*machine{holder, leader}].isIdle {
 		t.Error("the link is connected after the name has ended")
 	}
 }

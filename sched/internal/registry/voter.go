@@ -204,7 +204,7 @@ func (v *voter) Health(peer string) replica.Health {
 func (d *Registry) canVote(peer string) bool {
 	l := d.links[peer]
 	if l.status == nil { // Any other is about to send one.
-		return !d.drains(peer) && l.rests
+		return !d.drains(peer) && l.isIdle
 	}
 	return !d.drains(peer) && d.strangers[peer] == nil && (!l.status.Temporary || d.isTemporary)
 }

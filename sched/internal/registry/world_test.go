@@ -29,16 +29,16 @@ type world struct {
 	lost      []*msg.NameLost
 	emptied   int
 
-	// rests says that only neighbours keep their links connected, as in a large cluster. dials counts the others
+	// isIdle says that only neighbours keep their links connected, as in a large cluster. dials counts the others
 	// that were woken.
-	rests bool
-	dials int
+	isIdle bool
+	dials  int
 }
 
 // wire is one direction of a link.
 type wire struct {
-	free  time.Time
-	rests bool
+	free   time.Time
+	isIdle bool
 }
 
 type machine struct {
@@ -78,10 +78,10 @@ type process struct {
 
 func newWorld(t *testing.T, seed uint64, size int) *world { return startWorld(t, seed, size, false) }
 
-func startWorld(t *testing.T, seed uint64, size int, rests bool) *world {
+func startWorld(t *testing.T, seed uint64, size int, isIdle bool) *world {
 	w := &world{
-		rests: rests,
-		t:     t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
+		isIdle: isIdle,
+		t:      t, clock: msg.Step{Now: time.Unix(1e9, 0)}, rand: rand.New(rand.NewPCG(seed, 0)),
 		wires: map[[2]*machine]*wire{}, foundings: map[uint64]msg.Founding{}, fences: map[model.TaskID]uint64{},
 	}
 	for range size {
@@ -148,7 +148,7 @@ func (w *world) rewire() {
 				a.notice(b)
 			case !linked && a.canReach(b):
 				w.clock.After(w.upTo(time.Second), func() { w.link(a, b) })
-			case linked && w.rests && w.areNeighbours(a, b):
+			case linked && w.isIdle && w.areNeighbours(a, b):
 				w.clock.After(w.upTo(3*time.Second), func() { w.setResting(a, b, false) })
 			}
 		}
@@ -169,13 +169,13 @@ func (w *world) link(a, b *machine) {
 	if !a.canReach(b) || w.wires[[2]*machine{a, b}] != nil {
 		return
 	}
-	rests := w.rests && !w.areNeighbours(a, b)
+	isIdle := w.isIdle && !w.areNeighbours(a, b)
 	for _, ends := range [][2]*machine{{a, b}, {b, a}} {
 		m, o := ends[0], ends[1]
 		m.do(&msg.PeerDown{Peer: o.id})
 		m.remembered[o.id], m.meetWait = true, 3*time.Second
 	}
-	w.wires[[2]*machine{a, b}], w.wires[[2]*machine{b, a}] = &wire{rests: rests}, &wire{rests: rests}
+	w.wires[[2]*machine{a, b}], w.wires[[2]*machine{b, a}] = &wire{isIdle: isIdle}, &wire{isIdle: isIdle}
 	a.describe(b)
 	b.describe(a)
 }
@@ -184,7 +184,7 @@ func (w *world) link(a, b *machine) {
 func (m *machine) describe(o *machine) {
 	m.do(&msg.PeerUp{
 		Peer: o.id, Incarnation: o.incarnation, Totals: map[string]model.Quantity{}, Transient: o.transient,
-		Draining: o.d.drains(o.id), Resting: m.w.wires[[2]*machine{m, o}].rests,
+		Draining: o.d.drains(o.id), IdleLink: m.w.wires[[2]*machine{m, o}].isIdle,
 	})
 }
 
@@ -195,20 +195,20 @@ func (w *world) areNeighbours(a, b *machine) bool {
 }
 
 // setResting takes the connection from a link, or gives it one.
-func (w *world) setResting(a, b *machine, rests bool) {
+func (w *world) setResting(a, b *machine, isIdle bool) {
 	there, back := w.wires[[2]*machine{a, b}], w.wires[[2]*machine{b, a}]
-	if there == nil || there.rests == rests {
+	if there == nil || there.isIdle == isIdle {
 		return
 	}
-	there.rests, back.rests = rests, rests
-	if !rests {
+	there.isIdle, back.isIdle = isIdle, isIdle
+	if !isIdle {
 		w.dials++
 	}
 	a.describe(b)
 	b.describe(a)
 }
 
-// restIdle lets the links rest that have nothing under way, and that neither side needs.
+// restIdle lets the links go idle that have nothing under way, and that neither side needs.
 func (w *world) restIdle() {
 	isIdle := func(m, o *machine) bool {
 		line := m.w.wires[[2]*machine{m, o}]
@@ -216,7 +216,7 @@ func (w *world) restIdle() {
 	}
 	for _, a := range w.running() {
 		for _, b := range w.running() {
-			if w.rests && isIdle(a, b) && isIdle(b, a) && !w.areNeighbours(a, b) {
+			if w.isIdle && isIdle(a, b) && isIdle(b, a) && !w.areNeighbours(a, b) {
 				w.setResting(a, b, true)
 			}
 		}
@@ -252,7 +252,7 @@ func (m *machine) start() {
 	})
 	for _, o := range m.w.machines {
 		if o.ended && o.process == nil {
-			m.do(&msg.PeerDead{Peer: o.id, Word: msg.ProofProvider})
+			m.do(&msg.PeerDead{Peer: o.id, Notice: msg.ProofProvider})
 		}
 	}
 	m.w.rewire()
@@ -268,7 +268,7 @@ func (m *machine) powerOff() {
 func (w *world) end(proof msg.PeerDead, machines ...*machine) {
 	for _, m := range machines {
 		m.powerOff()
-		m.ended = proof.Word == msg.ProofProvider
+		m.ended = proof.Notice == msg.ProofProvider
 	}
 	for _, o := range w.running() {
 		for _, m := range machines {
@@ -288,7 +288,7 @@ func (m *machine) drain() {
 	}
 	timeout := m.w.clock.Now.Add(5 * time.Second)
 	if m.d.View().Orphaned {
-		timeout = timeout.Add(msg.GiveUpAfter(msg.DefaultGrace))
+		timeout = timeout.Add(msg.DeadAfter(msg.DefaultGrace))
 	}
 	for m.d.View().Needed && m.w.clock.Now.Before(timeout) {
 		m.w.run(100 * time.Millisecond)
@@ -375,9 +375,9 @@ func (m *machine) recoverIfNewest() {
 	}
 	// A peer is asked while its link seems to be up, and without its answer there is no verdict.
 	isUnanswered := func(peer string) bool { return !m.canReach(m.w.machine(peer)) }
-	isSilent := slices.ContainsFunc(m.d.linkedPeers(), isUnanswered) ||
+	isUnreachable := slices.ContainsFunc(m.d.linkedPeers(), isUnanswered) ||
 		slices.ContainsFunc(m.table.All(), msg.Presence.WaitedFor)
-	if isSilent || slices.ContainsFunc(m.w.running(), isAhead) {
+	if isUnreachable || slices.ContainsFunc(m.w.running(), isAhead) {
 		m.do(&msg.Tick{})
 		return
 	}

@@ -292,7 +292,7 @@ func (d *decision) removal(m *Machine) (r Removal, goes bool) {
 		timeout = 0
 	}
 	if m.Peer != "" {
-		timeout = max(timeout, msg.GiveUpAfter(d.Grace))
+		timeout = max(timeout, msg.DeadAfter(d.Grace))
 	}
 	overdue := d.now.Sub(m.Seen) >= timeout
 	switch {

@@ -50,7 +50,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	var cmd *exec.Cmd
 	// In a group of its own, a command's "kill 0" spares the worker. But it must not outlive the worker there.
 	apart := cell.CanBeTied()
-	signalRest := func(sig syscall.Signal) bool {
+	signalIdle := func(sig syscall.Signal) bool {
 		if apart {
 			return cmd.Process != nil && signalGroup(cmd.Process.Pid, sig)
 		}
@@ -63,7 +63,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 		cmd.Env = slices.Concat(environ(os.Environ()), rooted(c.Env, root), []string{"PWD=" + dir})
 		cmd.Cancel = func() error {
 			e.TimedOut = true
-			signalRest(syscall.SIGTERM)
+			signalIdle(syscall.SIGTERM)
 			return os.ErrProcessDone // let Wait report the exit status
 		}
 		cmd.WaitDelay = endGrace
@@ -88,7 +88,7 @@ func execute(ctx context.Context, c *Call, root, dir string, out, errOut io.Writ
 	e.describe(err, c.Args[0])
 
 	e.Orphans = !stdout.closedWithin(endGrace) || !stderr.closedWithin(endGrace)
-	e.Orphans = signalRest(syscall.SIGKILL) || e.Orphans
+	e.Orphans = signalIdle(syscall.SIGKILL) || e.Orphans
 	if err := errors.Join(stdout.close(), stderr.close()); err != nil {
 		return e, fmt.Errorf("keep the command's output on the peer: %w", err)
 	}

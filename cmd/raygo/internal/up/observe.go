@@ -115,7 +115,7 @@ func (l *loop) update(now time.Time, m *autoscaler.Machine, rows []ipc.NodeRow) 
 		l.note("%s has joined with %s", m.Machine, show.Quantities(row.Total))
 	}
 	m.Present, m.Left = row.Alive, row.State == "LEFT"
-	m.Awaited = row.Presence == msg.Silent.String() && !row.AbsentSince.IsZero()
+	m.Awaited = row.Presence == msg.Unreachable.String() && !row.AbsentSince.IsZero()
 	m.Crashed = row.Proof == msg.ProofRefusal.String() && (m.Crashed || now.Sub(m.Answered) < crashWindow)
 	if row.Reach != "" {
 		m.Answered = now

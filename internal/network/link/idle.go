@@ -14,30 +14,30 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 )
 
-// Rester lets links rest: see the package's comment. Its calls for one peer are in order with the Handler's.
-type Rester interface {
+// IdlePolicy lets links go idle: see the package's comment. Its calls for one peer are in order with the Handler's.
+type IdlePolicy interface {
 	// Needs reports whether a link must keep its connection although it is idle. It must be true
-	// for a peer whose release cannot rest.
+	// for a peer whose release cannot go idle.
 	Needs(p string) bool
-	// Addrs returns the multiaddrs at which a resting peer is dialled. If there are none, CallBack asks it to dial.
+	// Addrs returns the multiaddrs at which an idle peer is dialled. If there are none, CallBack asks it to dial.
 	Addrs(p string) []string
 	CallBack(ctx context.Context, p string) error
-	// Resumes reports whether the peer that says this Hello is what it was taken for while it rested.
+	// Resumes reports whether the peer that says this Hello is what it was taken for while it was idle.
 	Resumes(p string, h Hello) bool
-	// Rested reports that a link has given up its connection, and Woke that it has one again.
-	Rested(p string)
+	// WentIdle reports that a link has given up its connection, and Woke that it has one again.
+	WentIdle(p string)
 	Woke(p string, h Hello)
 }
 
-// rest is a link without a connection, or one that is about to give it up. The Handler takes it to be up.
-type rest struct {
-	// telling is held during calls of the Handler or the Rester about this link, to keep them in order. It is taken
+// idleLink is a link without a connection, or one that is about to give it up. The Handler takes it to be up.
+type idleLink struct {
+	// telling is held during calls of the Handler or the IdlePolicy about this link, to keep them in order. It is taken
 	// before the mesh's mutex, which guards the other fields.
 	telling sync.Mutex
 
 	// incarnation is the run of the peer that the link leads to. The link cannot resume with another run.
 	incarnation uint64
-	// session is the Hello.Session of the last connection, or 0 if the link began at rest and has had none.
+	// session is the Hello.Session of the last connection, or 0 if the link began idle and has had none.
 	session uint64
 	// frames wait for the next connection, by class.
 	frames [classes][][]byte
@@ -49,17 +49,17 @@ type rest struct {
 	dropped string
 }
 
-// Assume begins a resting link to a peer that is known only from others, and calls up in the place of Handler.Up. It
+// Assume begins an idle link to a peer that is known only from others, and calls up in the place of Handler.Up. It
 // reports false if there is a link already, or the last one has not quite ended.
 func (m *Mesh) Assume(p string, incarnation uint64, up func()) bool {
-	r := &rest{incarnation: incarnation}
+	r := &idleLink{incarnation: incarnation}
 	r.telling.Lock()
 	defer r.telling.Unlock()
 	m.mu.Lock()
 	e := m.peers[p]
-	free := !m.closing && m.rests[p] == nil && (e == nil || e.link == nil)
+	free := !m.closing && m.idleLinks[p] == nil && (e == nil || e.link == nil)
 	if free {
-		m.rests[p] = r
+		m.idleLinks[p] = r
 	}
 	if free && e != nil && e.kept {
 		r.wakeBy = time.Now().Add(m.cfg.Silence)
@@ -71,17 +71,17 @@ func (m *Mesh) Assume(p string, incarnation uint64, up func()) bool {
 	return free
 }
 
-// Wake has a resting link dial its peer. If that fails, the link goes down.
+// Wake has an idle link dial its peer. If that fails, the link goes down.
 func (m *Mesh) Wake(p string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if r := m.rests[p]; r != nil {
+	if r := m.idleLinks[p]; r != nil {
 		m.wake(p, r)
 	}
 }
 
 // wake is Wake for a caller that has the lock.
-func (m *Mesh) wake(p string, r *rest) {
+func (m *Mesh) wake(p string, r *idleLink) {
 	if !r.wakeBy.IsZero() {
 		return
 	}
@@ -98,9 +98,9 @@ func (m *Mesh) wake(p string, r *rest) {
 	m.kick()
 }
 
-// waking reports whether a resting link wants a connection. The caller has the lock.
+// waking reports whether an idle link wants a connection. The caller has the lock.
 func (m *Mesh) waking(p string) bool {
-	r := m.rests[p]
+	r := m.idleLinks[p]
 	return r != nil && !r.wakeBy.IsZero() && r.dropped == ""
 }
 
@@ -108,31 +108,31 @@ func (m *Mesh) waking(p string) bool {
 func (m *Mesh) extendWakeDeadlines(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for p := range m.peers { // Each waking link has an entry, and most resting ones have none.
+	for p := range m.peers { // Each waking link has an entry, and most idle ones have none.
 		if m.waking(p) {
-			m.rests[p].wakeBy = now.Add(m.cfg.Silence)
+			m.idleLinks[p].wakeBy = now.Add(m.cfg.Silence)
 		}
 	}
 }
 
-// dialResting dials the peer of a resting link, or has it dial this one.
-func (m *Mesh) dialResting(ctx context.Context, e *entry) error {
-	addrs, err := dialAddrs(m.cfg.Rest.Addrs(e.name))
+// dialIdle dials the peer of an idle link, or has it dial this one.
+func (m *Mesh) dialIdle(ctx context.Context, e *entry) error {
+	addrs, err := dialAddrs(m.cfg.Idling.Addrs(e.name))
 	switch {
 	case err != nil:
 		return fmt.Errorf("dial peer %s at %w", e.name, err)
 	case len(addrs) == 0:
-		return m.cfg.Rest.CallBack(ctx, e.name)
+		return m.cfg.Idling.CallBack(ctx, e.name)
 	}
 	return m.dial(ctx, e.id, addrs)
 }
 
-// DropUnused ends a resting link without waiting for a dial. It does nothing to one that has a connection, or for which
+// DropUnused ends an idle link without waiting for a dial. It does nothing to one that has a connection, or for which
 // a frame or a caller waits.
 func (m *Mesh) DropUnused(p, reason string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r, e := m.rests[p], m.peers[p]
+	r, e := m.idleLinks[p], m.peers[p]
 	if r != nil && r.bytes == [classes]int{} && m.live[p] == nil && (e == nil || len(e.waiting) == 0) {
 		m.abandon(p, reason)
 	}
@@ -144,12 +144,12 @@ func lastLine(err error) string {
 	return strings.TrimLeft(text[strings.LastIndexByte(text, '\n')+1:], " *")
 }
 
-// sendLater queues a frame on a resting link and wakes it. If the link has stopped resting since Send checked, it sends
+// sendLater queues a frame on an idle link and wakes it. If the link has stopped idle since Send checked, it sends
 // the frame as usual.
 func (m *Mesh) sendLater(p string, c Class, frame []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r, n := m.rests[p], 4+len(frame)
+	r, n := m.idleLinks[p], 4+len(frame)
 	switch {
 	case r == nil:
 		return m.live[p].send(c, frame)
@@ -166,11 +166,11 @@ func (m *Mesh) sendLater(p string, c Class, frame []byte) error {
 	return nil
 }
 
-// Awake wakes a link if it rests, and waits until it has a connection.
+// Awake wakes a link if it is idle, and waits until it has a connection.
 func (m *Mesh) Awake(ctx context.Context, p string) error {
 	up := make(chan error, 1)
 	m.mu.Lock()
-	r := m.rests[p]
+	r := m.idleLinks[p]
 	if r != nil {
 		m.wake(p, r)
 	}
@@ -194,9 +194,9 @@ func (m *Mesh) Awake(ctx context.Context, p string) error {
 	}
 }
 
-// abandon ends a resting link, if there is one. The caller has the lock.
+// abandon ends an idle link, if there is one. The caller has the lock.
 func (m *Mesh) abandon(p, reason string) {
-	r := m.rests[p]
+	r := m.idleLinks[p]
 	if r == nil || r.dropped != "" || m.closing {
 		return
 	}
@@ -205,16 +205,16 @@ func (m *Mesh) abandon(p, reason string) {
 		r.telling.Lock()
 		defer r.telling.Unlock()
 		m.mu.RLock()
-		mine := m.rests[p] == r && m.live[p] == nil // otherwise the connection's goroutine sees to it
+		mine := m.idleLinks[p] == r && m.live[p] == nil // otherwise the connection's goroutine sees to it
 		m.mu.RUnlock()
 		if mine {
-			m.endRest(p, r, reason)
+			m.endIdle(p, r, reason)
 		}
 	})
 }
 
-// endRest tells the Handler that a resting link is down. The caller holds r.telling.
-func (m *Mesh) endRest(p string, r *rest, reason string) {
+// endIdle tells the Handler that an idle link is down. The caller holds r.telling.
+func (m *Mesh) endIdle(p string, r *idleLink, reason string) {
 	m.mu.Lock()
 	r.dropped = reason
 	m.mu.Unlock()
@@ -222,28 +222,28 @@ func (m *Mesh) endRest(p string, r *rest, reason string) {
 	m.cfg.Handler.Down(p, reason)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.forgetRest(p, r)
+	m.forgetIdle(p, r)
 	if e := m.peers[p]; e != nil && m.live[p] == nil {
 		e.settle(fmt.Errorf("%w: %s", ErrDown, reason))
 	}
 }
 
-// forgetRest removes a resting link, and returns the bytes of its frames to the budget. The caller has the lock.
-func (m *Mesh) forgetRest(p string, r *rest) {
-	delete(m.rests, p)
+// forgetIdle removes an idle link, and returns the bytes of its frames to the budget. The caller has the lock.
+func (m *Mesh) forgetIdle(p string, r *idleLink) {
+	delete(m.idleLinks, p)
 	for _, n := range r.bytes {
 		m.budget.used.Add(int64(-n))
 	}
 }
 
 // resume ends a rest and sends its queued frames on l. It reports false if the rest was dropped before.
-func (m *Mesh) resume(l *link, r *rest) bool {
+func (m *Mesh) resume(l *link, r *idleLink) bool {
 	m.mu.Lock()
-	if m.rests[l.name] != r || r.dropped != "" {
+	if m.idleLinks[l.name] != r || r.dropped != "" {
 		m.mu.Unlock()
 		return false
 	}
-	m.forgetRest(l.name, r)
+	m.forgetIdle(l.name, r)
 	var err error
 	for c := range classes {
 		for i := 0; i < len(r.frames[c]) && err == nil; i++ {
@@ -260,18 +260,18 @@ func (m *Mesh) resume(l *link, r *rest) bool {
 	return true
 }
 
-// restingSession is what this peer offers to resume in its Hello. The caller has the lock.
-func (m *Mesh) restingSession(p string) uint64 {
-	if r := m.rests[p]; r != nil && r.dropped == "" {
+// idleSession is what this peer offers to resume in its Hello. The caller has the lock.
+func (m *Mesh) idleSession(p string) uint64 {
+	if r := m.idleLinks[p]; r != nil && r.dropped == "" {
 		return r.session
 	}
 	return 0
 }
 
-// lockRest returns a peer's resting link, or nil if there is none. The caller must unlock its mutex telling.
-func (m *Mesh) lockRest(p string) *rest {
+// lockIdle returns a peer's idle link, or nil if there is none. The caller must unlock its mutex telling.
+func (m *Mesh) lockIdle(p string) *idleLink {
 	m.mu.RLock()
-	r := m.rests[p]
+	r := m.idleLinks[p]
 	m.mu.RUnlock()
 	if r == nil {
 		return nil
@@ -279,28 +279,28 @@ func (m *Mesh) lockRest(p string) *rest {
 	r.telling.Lock()
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if m.rests[p] != r {
+	if m.idleLinks[p] != r {
 		r.telling.Unlock()
 		return nil
 	}
 	return r
 }
 
-// continues gives a new connection to the peer's resting link, and reports whether there was one that
+// continues gives a new connection to the peer's idle link, and reports whether there was one that
 // could go on. One that cannot goes down.
 func (m *Mesh) continues(l *link) bool {
-	r := m.lockRest(l.name)
+	r := m.lockIdle(l.name)
 	if r == nil {
 		return false
 	}
 	defer r.telling.Unlock()
 	same := r.incarnation == l.hello.Incarnation && (r.session == 0 || l.bothResume() && r.session == l.offered)
-	if same && m.cfg.Rest.Resumes(l.name, l.hello) && m.resume(l, r) {
+	if same && m.cfg.Idling.Resumes(l.name, l.hello) && m.resume(l, r) {
 		m.counts.woken.Add(1)
-		m.cfg.Rest.Woke(l.name, l.hello)
+		m.cfg.Idling.Woke(l.name, l.hello)
 		return true
 	}
-	m.endRest(l.name, r, "it has restarted, or has dropped the idle connection")
+	m.endIdle(l.name, r, "it has restarted, or has dropped the idle connection")
 	return false
 }
 
@@ -312,26 +312,27 @@ func (l *link) idleFor(d time.Duration, now time.Time) bool {
 	return !l.used.Load() && l.bulk.open() == 0 && now.UnixNano()-l.usedAt.Load() >= int64(d)
 }
 
-// mayRest updates usedAt. If the link is idle and this side opened it, it asks the other side to let it rest. Only
-// keepUp calls it.
-func (l *link) mayRest(now time.Time) {
+// mayGoIdle updates usedAt. If the link is unused and this side opened it, it asks the other side to let it go idle.
+// Only keepUp calls it.
+func (l *link) mayGoIdle(now time.Time) {
 	m := l.m
 	if l.used.Load() || l.bulk.open() > 0 {
 		l.usedAt.Store(now.UnixNano())
 		l.used.Store(false)
 	}
-	if m.cfg.Rest != nil && m.lower(l.id) && now.Sub(l.restAsked) >= m.cfg.Idle && l.idleFor(m.cfg.Idle, now) {
-		l.restAsked = now
+	after := m.cfg.IdleAfter
+	if m.cfg.Idling != nil && m.lower(l.id) && now.Sub(l.idleAsked) >= after && l.idleFor(after, now) {
+		l.idleAsked = now
 		m.track(func() { l.hold() })
 	}
 }
 
-// hold keeps new frames back and sends noteRest on both streams. It reports false, and does nothing, if the link is
+// hold keeps new frames back and sends noteIdle on both streams. It reports false, and does nothing, if the link is
 // needed or was used lately, unless it can move to a direct connection.
 func (l *link) hold() bool {
 	m := l.m
 	moves := l.bypass() != nil
-	if m.cfg.Rest == nil || !moves && (m.cfg.Rest.Needs(l.name) || l.carriesCircuits()) {
+	if m.cfg.Idling == nil || !moves && (m.cfg.Idling.Needs(l.name) || l.carriesCircuits()) {
 		return false
 	}
 	now, conns := time.Now(), m.cfg.Host.Network().ConnsToPeer(l.id)
@@ -339,9 +340,9 @@ func (l *link) hold() bool {
 		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return !isRelayed(c) })
 	}
 	m.mu.Lock()
-	held := !l.ending && m.rests[l.name] == nil && (moves || l.idleFor(m.cfg.Idle/2, now))
+	held := !l.ending && m.idleLinks[l.name] == nil && (moves || l.idleFor(m.cfg.IdleAfter/2, now))
 	if held {
-		m.rests[l.name] = &rest{incarnation: l.hello.Incarnation, session: l.hello.Session}
+		m.idleLinks[l.name] = &idleLink{incarnation: l.hello.Incarnation, session: l.hello.Session}
 		l.conns, l.moves = conns, moves
 		l.heldAt.Store(now.UnixNano())
 		l.agreed.Store(!m.lower(l.id))
@@ -351,7 +352,7 @@ func (l *link) hold() bool {
 		return false
 	}
 	for _, o := range l.outs {
-		o.sendNote(noteRest, 0)
+		o.sendNote(noteIdle, 0)
 		o.flush()
 	}
 	return true
@@ -372,13 +373,13 @@ func (l *link) carriesCircuits() bool {
 		})
 }
 
-// errRests is the reason for which the opener ends a connection that both sides can do without.
-var errRests = errors.New("the link rests")
+// errIdle is the reason for which the opener ends a connection that both sides can do without.
+var errIdle = errors.New("the link is idle")
 
-// heardRest handles a noteRest, after the frames before it. It acts once both streams have brought one: the acceptor
+// heardIdle handles a noteIdle, after the frames before it. It acts once both streams have brought one: the acceptor
 // agrees or refuses, and the opener, for which this is the agreement, ends the connection.
-func (l *link) heardRest() error {
-	if l.restNotes.Add(1)%int32(classes) != 0 {
+func (l *link) heardIdle() error {
+	if l.idleNotes.Add(1)%int32(classes) != 0 {
 		return nil
 	}
 	switch {
@@ -389,19 +390,19 @@ func (l *link) heardRest() error {
 		}
 		return nil
 	case l.heldAt.Load() == 0:
-		return violation("it agrees to a rest that was not asked for")
+		return violation("it agrees to go idle without being asked")
 	}
 	l.agreed.Store(true)
-	return errRests
+	return errIdle
 }
 
-// heardStay handles the other side's refusal to rest, and sends the frames that were kept back meanwhile.
+// heardStay handles the other side's refusal to go idle, and sends the frames that were kept back meanwhile.
 func (l *link) heardStay() error {
 	m := l.m
 	if !m.lower(l.id) || l.heldAt.Swap(0) == 0 {
-		return violation("it refuses a rest that was not asked for")
+		return violation("it refuses to go idle without being asked")
 	}
-	r := m.lockRest(l.name)
+	r := m.lockIdle(l.name)
 	if r == nil {
 		return nil
 	}

@@ -16,11 +16,11 @@ import (
 	"github.com/raygo/raygo/internal/network/wire"
 )
 
-// A cloud provider or a person declares to one peer that a member is gone for good. Such a declaration is called a word
-// (wire.Word). That peer tells all that it is connected to, and in a large cluster they do the same. Whoever was away,
-// or joins later, asks another peer about the members that it lacks, and so learns of words and of goodbyes. Only peers
-// and holders of the cluster's key are believed, and never about a member that is linked here. That is why a word is
-// not broadcast: only a handshake proves a role.
+// A cloud provider or a person declares to one peer that a member is gone for good. Such a declaration is called a
+// death notice (wire.DeathNotice). That peer tells all that it is connected to, and in a large cluster they do the
+// same. Whoever was away, or joins later, asks another peer about the members that it lacks, and so learns of death
+// notices and of goodbyes. Only peers and holders of the cluster's key are believed, and never about a member that is
+// linked here. That is why a death notice is not broadcast: only a handshake proves a role.
 
 const (
 	lostWait = 2 * time.Second // for another peer's answer
@@ -38,11 +38,11 @@ func (m *Mesh) Declare(ctx context.Context, members []string, byProvider bool) (
 		return nil, nil
 	}
 	for some := range slices.Chunk(members, maxKnown) {
-		news := &wire.LostAsk{Gone: map[string]wire.Word{}}
+		news := &wire.LostAsk{Gone: map[string]wire.DeathNotice{}}
 		for _, id := range some {
-			word := wire.Word{Provider: byProvider, Incarnation: m.known.get(id).Incarnation}
-			if m.takeWord(id, word) {
-				gone, news.Gone[id] = append(gone, id), word
+			notice := wire.DeathNotice{Provider: byProvider, Incarnation: m.known.get(id).Incarnation}
+			if m.takeNotice(id, notice) {
+				gone, news.Gone[id] = append(gone, id), notice
 			}
 		}
 		if len(news.Gone) > 0 {
@@ -63,25 +63,25 @@ func (m *Mesh) tellAll(ctx context.Context, op wire.Op, news any, wait time.Dura
 	told.Wait()
 }
 
-// takeWord passes on to the core's table that a member was declared gone for good. If the table
-// accepts that, takeWord remembers it and reports true. It ignores a statement about a linked
+// takeNotice passes on to the core's table that a member was declared gone for good. If the table
+// accepts that, takeNotice remembers it and reports true. It ignores a statement about a linked
 // member, or about one that has run since.
-func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
+func (m *Mesh) takeNotice(id string, notice wire.DeathNotice) (holds bool) {
 	_, err := peer.Decode(id)
 	if err != nil || id == m.id || m.IsLinked(id) {
 		return false
 	}
-	known, declared := m.known.get(id), time.Now().Add(-max(word.Age, 0))
-	ranAgain := word.Incarnation != 0 && word.Incarnation < known.Incarnation
-	if ranAgain || !word.Provider && known.Seen.After(declared.Add(lingering)) {
+	known, declared := m.known.get(id), time.Now().Add(-max(notice.Age, 0))
+	ranAgain := notice.Incarnation != 0 && notice.Incarnation < known.Incarnation
+	if ranAgain || !notice.Provider && known.Seen.After(declared.Add(lingering)) {
 		return false
 	}
-	death := goneByWord(id, word)
+	death := goneByNotice(id, notice)
 	m.cfg.Handler.PeerDead(death)
 	if m.cfg.Handler.Presence(id).MayReturn() {
 		return false
 	}
-	m.known.goneForGood(id, word.Provider, declared)
+	m.known.goneForGood(id, notice.Provider, declared)
 	if m.IsLinked(id) { // the link came meanwhile, and found nothing to withdraw
 		m.known.returned(id)
 		return false
@@ -90,21 +90,21 @@ func (m *Mesh) takeWord(id string, word wire.Word) (holds bool) {
 	return true
 }
 
-// goneByWord returns the event that tells the core's table of a declaration.
-func goneByWord(id string, word wire.Word) *msg.PeerDead {
+// goneByNotice returns the event that tells the core's table of a declaration.
+func goneByNotice(id string, notice wire.DeathNotice) *msg.PeerDead {
 	death := &msg.PeerDead{
-		Peer: id, Incarnation: word.Incarnation, Word: msg.ProofPerson, Reason: "raygo recover declared it " +
+		Peer: id, Incarnation: notice.Incarnation, Notice: msg.ProofPerson, Reason: "raygo recover declared it " +
 			"permanently lost",
 	}
-	if word.Provider {
-		death.Word, death.Reason = msg.ProofProvider, "its machine has ended"
+	if notice.Provider {
+		death.Notice, death.Reason = msg.ProofProvider, "its machine has ended"
 	}
 	return death
 }
 
-// word returns the declaration that the peer is gone for good, to pass it on. ForGood must be set.
-func (p *knownPeer) word() wire.Word {
-	return wire.Word{Provider: p.ByProvider, Incarnation: p.Incarnation, Age: time.Since(p.ForGood)}
+// notice returns the declaration that the peer is gone for good, to pass it on. ForGood must be set.
+func (p *knownPeer) notice() wire.DeathNotice {
+	return wire.DeathNotice{Provider: p.ByProvider, Incarnation: p.Incarnation, Age: time.Since(p.ForGood)}
 }
 
 // askSoon has this peer ask what became of the members that it lacks.
@@ -144,12 +144,12 @@ func (m *Mesh) askWhoLeft(ctx context.Context) {
 	}
 	for _, id := range a.Left {
 		incarnation, asked := absent[id]
-		word, isGone := a.Gone[id]
+		notice, isGone := a.Gone[id]
 		known := m.known.get(id)
 		switch {
 		case !asked || m.IsLinked(id):
 		case isGone:
-			m.takeWord(id, word)
+			m.takeNotice(id, notice)
 		case incarnation != 0 && known.Incarnation == incarnation && !known.Left:
 			m.known.left(id, incarnation)
 			known.Left = true
@@ -178,12 +178,12 @@ func (m *Mesh) askOfLost(ctx context.Context, members []string, q *wire.LostAsk)
 
 // passOn records declarations that another member sent. In a large cluster, where the sender is not connected to
 // everybody, it forwards the new ones to the connected members. A client may take the cluster for large sooner.
-func (m *Mesh) passOn(from string, words map[string]wire.Word) {
-	news := &wire.LostAsk{Gone: map[string]wire.Word{}}
-	for id, word := range words {
+func (m *Mesh) passOn(from string, notices map[string]wire.DeathNotice) {
+	news := &wire.LostAsk{Gone: map[string]wire.DeathNotice{}}
+	for id, notice := range notices {
 		before := m.known.get(id).ForGood
-		if m.takeWord(id, word) && before.IsZero() && m.known.Has(id) {
-			news.Gone[id] = word
+		if m.takeNotice(id, notice) && before.IsZero() && m.known.Has(id) {
+			news.Gone[id] = notice
 		}
 	}
 	fromClient := m.roster.clientAdvert(from) != nil
@@ -204,7 +204,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 			"only a peer or a holder of the cluster's key may declare members permanently lost, %d at a time", maxKnown)
 	}
 	m.passOn(from, q.Gone)
-	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.Word{}}
+	a := &wire.LostAnswer{Lost: m.lost(), Gone: map[string]wire.DeathNotice{}}
 	for id, theirs := range q.Peers {
 		p := m.known.get(id)
 		if !p.Left || p.Incarnation < theirs {
@@ -212,7 +212,7 @@ func (m *Mesh) AnswerLost(from string, q *wire.LostAsk) (*wire.LostAnswer, error
 		}
 		a.Left = append(a.Left, id)
 		if !p.ForGood.IsZero() {
-			a.Gone[id] = p.word()
+			a.Gone[id] = p.notice()
 		}
 	}
 	return a, nil

@@ -3,7 +3,7 @@ package world
 import "time"
 
 // With Config.Neighbours, most links begin at rest, as in a large cluster. The first message waits for a dial.
-// Unlike real ones, they never rest again, and any number of dials run at once without taking time from tasks.
+// Unlike real ones, they never go idle again, and any number of dials run at once without taking time from tasks.
 
 const (
 	dialTrips   = 6                     // round trips until a link carries messages
@@ -26,9 +26,9 @@ func (w *World) areNeighbours(of pair) bool {
 	return w.cfg.Neighbours == 0 || 2*apart <= w.cfg.Neighbours
 }
 
-// wake gives a resting session a connection.
+// wake gives an idle session a connection.
 func (w *World) wake(s *session, a, b *Peer) {
-	s.rests = false
+	s.isIdle = false
 	w.Stats.Dials++
 	took := dialCPUTime + 2*dialTrips*w.latency(a, b)
 	s.awake = w.now + took
@@ -44,14 +44,14 @@ func (w *World) wake(s *session, a, b *Peer) {
 	}
 }
 
-// rumour breaks a resting session of a peer that has just crashed. The other end hears a rumour once the
+// rumour breaks an idle session of a peer that has just crashed. The other end hears a rumour once the
 // neighbours have noticed, and believes it when nobody has refuted it.
 func (w *World) rumour(s *session, dead *Peer) {
 	s.broken, s.rumoured, s.why = true, true, "a rumour says that it is dead"
 	w.endKnows(s, s.side(dead))
 	p := w.peers[s.of.a+s.of.b-dead.index]
 	doubt := dead.advert()
-	doubt.Resting, doubt.Doubted = true, true
+	doubt.IdleLink, doubt.Doubted = true, true
 	p.at(w.cfg.Detect+w.between(0, accuseWithin), func() {
 		if side := s.side(p); s.up[side] && !s.down[side] {
 			w.Stats.Rumours++
@@ -61,7 +61,7 @@ func (w *World) rumour(s *session, dead *Peer) {
 	})
 }
 
-// dialInVain has p learn that a resting session has broken, when its dial has failed.
+// dialInVain has p learn that an idle session has broken, when its dial has failed.
 func (w *World) dialInVain(s *session, p, dead *Peer) {
 	took := wakeWithin
 	if dead.refuses {

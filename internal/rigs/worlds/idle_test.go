@@ -25,6 +25,6 @@ func TestPlacementCountsTheDial(t *testing.T) {
 }
 
 var (
-	makespanPeers = flag.Int("makespan", 100, "peers in TestMakespanWithRestingLinks")
-	makespanSeed  = flag.Uint64("makespan-seed", 1, "seed of TestMakespanWithRestingLinks")
+	makespanPeers = flag.Int("makespan", 100, "peers in TestMakespanWithIdleLinks")
+	makespanSeed  = flag.Uint64("makespan-seed", 1, "seed of TestMakespanWithIdleLinks")
 )

@@ -9,7 +9,7 @@ import (
 )
 
 // Eight owners compete for all peers, and each must first dial most of them.
-func TestMakespanWithRestingLinks(t *testing.T) {
+func TestMakespanWithIdleLinks(t *testing.T) {
 	l := world.Load{
 		Seed: *makespanSeed, Peers: *makespanPeers, CPUs: 4, Owners: 8, Tasks: 100 * *makespanPeers,
 		Shortest: 100 * ms, Longest: s, Latency: ms / 2, Neighbours: 16,

@@ -9,7 +9,7 @@ import (
 func TestANeighbourTellsOfADeath(t *testing.T) {
 	w := newMesh(t, 3)
 	unaware, dead := w.peers[0], w.peers[2]
-	unaware.step(&LinkRests{Peer: dead.id})
+	unaware.step(&LinkIdle{Peer: dead.id})
 	dead.gone = true
 	w.run(w.now.Add(25 * time.Second)) // Silence alone takes longer.
 	if len(unaware.quiet) == 0 || unaware.quiet[0] != dead.id {
@@ -22,7 +22,7 @@ func TestOnlyAFewAreDialledOnANeighboursWord(t *testing.T) {
 	w := newMesh(t, 30)
 	m, neighbour := w.peers[0], w.peers[1]
 	for _, other := range w.peers[2:] {
-		m.step(&LinkRests{Peer: other.id})
+		m.step(&LinkIdle{Peer: other.id})
 	}
 	for _, other := range w.peers[2:] {
 		buried := &message{Kind: kindBuried, Stamps: []Stamp{other.advert().Stamp()}}

@@ -13,8 +13,8 @@ func TestAnIdlePeerSleepsUntilSomethingChanges(t *testing.T) {
 	w := newMesh(t, 50)
 	m, neighbour := w.peers[0], w.peers[1]
 	for _, other := range w.peers[10:] {
-		m.step(&LinkRests{Peer: other.id})
-		other.step(&LinkRests{Peer: m.id})
+		m.step(&LinkIdle{Peer: other.id})
+		other.step(&LinkIdle{Peer: m.id})
 	}
 	w.run(w.now.Add(time.Minute))
 	if tick, round := m.c.tickEvery(w.now), m.c.roundEvery(w.now); tick != time.Second || round != roundIdle {

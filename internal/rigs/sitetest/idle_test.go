@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	fullMesh  = flag.Int("full-mesh", 0, "the FullMesh of peers that set none; 2 lets small clusters rest their links")
+	fullMesh  = flag.Int("full-mesh", 0, "the FullMesh of peers that set none; 2 lets small clusters have idle links")
 	manyPeers = flag.Int("many", 12, "the peers of the tests of large clusters")
 )
 
@@ -165,7 +165,7 @@ func TestARevocationReachesEveryPeer(t *testing.T) {
 }
 
 // No member visits a holder of the key by itself here, because its certificate is far from its end.
-func TestARenewalReachesPeersWhoseLinksRest(t *testing.T) {
+func TestARenewalReachesPeersWithIdleLinks(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.start("p0", s.large())
 		token := s.token("p0", day)
@@ -219,13 +219,13 @@ func TestALongJobKeepsOnlyTheLinksThatItUses(t *testing.T) {
 		ctx, _ := s.mustSession("p0")
 		s.usesEveryPeer(ctx, len(s.running))
 		s.rest()
-		host := s.restingAt("p0")[0]
+		host := s.idleLinksAt("p0")[0]
 		there := raygo.Strategy(raygo.NodeAffinity(s.id(host), false))
 		a := newTally.Options(there, raygo.NumCPUs(0)).Remote(ctx)
 		s.counts(ctx, a, 1)
 		time.Sleep(2 * time.Minute)
 		s.restBut(1)
-		if slices.Contains(s.restingAt("p0"), host) {
+		if slices.Contains(s.idleLinksAt("p0"), host) {
 			t.Error("the link to the actor's peer rests")
 		}
 		s.usesEveryPeer(ctx, len(s.running))
@@ -237,7 +237,7 @@ func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.noRelays = true
 		s.startLarge()
-		isFar := func(name string) bool { return name == "p1" || slices.Contains(s.restingAt("p1"), name) }
+		isFar := func(name string) bool { return name == "p1" || slices.Contains(s.idleLinksAt("p1"), name) }
 		neighbour := slices.DeleteFunc(s.names(), isFar)[0]
 		s.SetLink("p1", neighbour, hosts.Link{Latency: time.Hour})
 		time.Sleep(time.Minute)
@@ -245,13 +245,13 @@ func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
 	})
 }
 
-// The cut peer has the job open, and nothing of it. Its owner ends their resting link on a rumour, and then the job.
+// The cut peer has the job open, and nothing of it. Its owner ends their idle link on a rumour, and then the job.
 func TestAnIdleExecutorThatWasCutOffLearnsOfTheJobsEnd(t *testing.T) {
 	runLarge(t, func(s *site) {
 		ctx, session := s.mustSession("p0")
 		s.usesEveryPeer(ctx, len(s.running))
 		s.rest()
-		far := s.restingAt("p0")[0]
+		far := s.idleLinksAt("p0")[0]
 		s.Partition([]string{far})
 		s.Eventually("the owner has no link to it", time.Minute, func() bool {
 			return !slices.Contains(s.linkedTo(far), "p0")
