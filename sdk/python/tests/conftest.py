@@ -12,7 +12,22 @@ from raygo import _platform
 _shared_job = None
 
 
+@pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(config, items):
+    _mark_later_cases_long(items)
+    _select_for_setting(config, items)
+
+
+def _mark_later_cases_long(items):
+    seen = set()
+    for item in items:
+        if item.get_closest_marker("long_after_first"):
+            if item.function in seen:
+                item.add_marker(pytest.mark.long)
+            seen.add(item.function)
+
+
+def _select_for_setting(config, items):
     """In a setting, keep only the tests that it changes."""
     if not settings.CURRENT:
         return

@@ -96,6 +96,7 @@ def test_odd_urls_arrive_and_a_login_stays_with_its_server(site, tmp_path):
     assert [login for _, login in asked_of_other] == [None]
 
 
+@pytest.mark.long
 def test_the_urls_of_a_job_travel_with_it(no_session, site):
     url, asked = site
     with Cluster() as cluster:

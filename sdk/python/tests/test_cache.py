@@ -106,6 +106,7 @@ def test_only_what_has_changed_runs_again(project):
     assert project.run(PIPELINE, file="other/main.py") == everything
 
 
+@pytest.mark.long
 def test_the_command_lists_and_clears_and_damage_is_computed_again(project):
     project.run(PIPELINE)
     assert project.cache() == [("load", 2), ("report", 1), ("total", 1)]
@@ -241,6 +242,7 @@ def test_a_disk_that_hangs_holds_no_result_back(project):
     assert "the disk of the cache does not answer" in project.err
 
 
+@pytest.mark.long
 def test_a_submitted_script_finds_the_results_of_its_last_job(tmp_path):
     script = """
         import os, pathlib, raygo

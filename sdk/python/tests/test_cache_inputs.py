@@ -68,6 +68,7 @@ def test_a_function_gives_the_inputs_of_each_call(project):
     assert project.out == "[1, 20, 30]\n"
 
 
+@pytest.mark.long
 def test_a_path_is_an_input_wherever_it_is_and_a_string_is_none(project):
     script = """
     from pathlib import Path
@@ -91,6 +92,7 @@ def test_a_path_is_an_input_wherever_it_is_and_a_string_is_none(project):
     assert project.run(script) == ["array", "deep", "field", "plain", "put", "result"]
 
 
+@pytest.mark.long
 def test_outputs_must_be_as_the_call_has_left_them(project):
     script = """
     from pathlib import Path
@@ -229,6 +231,7 @@ def test_a_result_is_not_stored_if_its_worker_may_have_kept_an_input_that_it_rea
     assert project.out == "2\n"
 
 
+@pytest.mark.long
 def test_calls_that_share_a_look_at_a_folder_miss_no_edit(project):
     script = """
     import subprocess
@@ -243,6 +246,7 @@ def test_calls_that_share_a_look_at_a_folder_miss_no_edit(project):
     assert [len(project.run(script)) for _ in range(2)] == [20, 0]
 
 
+@pytest.mark.long
 def test_a_long_list_of_inputs_counts(project):
     script = 'raygo.get(cached(lambda: ran("use")).options(inputs=[f"{n:040}" for n in range(5000)]).remote())'
     assert [project.run(script) for _ in range(2)] == [["use"], []]
@@ -250,6 +254,7 @@ def test_a_long_list_of_inputs_counts(project):
     assert project.run(script) == ["use"]
 
 
+@pytest.mark.long
 def test_a_submitted_job_compares_its_own_copies_of_the_files(tmp_path):
     script = """
         import os, pathlib, raygo

@@ -83,6 +83,7 @@ def test_a_function_counts_with_all_that_it_is_sent_with(project):
             assert first == now if value == 1 else first[0] != now[0], setting
 
 
+@pytest.mark.long
 def test_a_module_counts_with_its_source_and_its_plain_settings(project):
     module = """
     import dataclasses, logging, os, sqlite3, threading
@@ -115,6 +116,7 @@ def test_a_module_counts_with_its_source_and_its_plain_settings(project):
     assert "because of a change in the source of lib\n" in project.err
 
 
+@pytest.mark.long
 def test_a_module_counts_that_only_the_worker_imports(project):
     script = "print(raygo.get(cached(lambda: ran('late') or __import__('late').RATE).remote()))"
     for rate, calls in (2, ["late"]), (2, []), (30, ["late"]):
@@ -124,6 +126,7 @@ def test_a_module_counts_that_only_the_worker_imports(project):
     assert "because the module late has changed" in project.err
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("place", ["driver", "worker"])
 def test_the_versions_of_installed_packages_count(project, place):
     site = project.folder / "site-packages"
@@ -141,6 +144,7 @@ def test_the_versions_of_installed_packages_count(project, place):
     assert "package" in project.err
 
 
+@pytest.mark.long
 def test_the_setup_hook_counts(project):
     script = """
     raygo.shutdown()
@@ -182,6 +186,7 @@ def test_dates_and_numbers_that_look_alike_have_keys_of_their_own(project):
     assert project.run(script) == []
 
 
+@pytest.mark.long
 def test_linked_records_in_a_table_may_be_arguments_of_their_own_too(project):
     script = """
     class Record:
@@ -277,6 +282,7 @@ def test_rows_that_share_an_object_count_by_its_content(project):
         assert project.out == f"{rate}\n"
 
 
+@pytest.mark.long
 def test_the_fields_of_a_pydantic_validator_count(project):
     script = """
     from pydantic import BaseModel, field_validator
@@ -362,6 +368,7 @@ EDITED = """
 """
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(
     ("first", "later"),
     [

@@ -223,6 +223,7 @@ def test_the_classes_of_two_saved_models_stay_apart(project):
     assert "reused 4 calls" in project.err
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "first",
     [
@@ -284,6 +285,7 @@ def test_an_actor_of_an_earlier_run_takes_a_cached_instance_and_a_passed_one_for
         assert [peer.drive(cluster.shared, script).stdout for _ in range(2)] == ["True\n"] * 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_load_cached", [True, False])
 def test_rows_of_a_class_that_a_task_has_defined_stay_equal_to_those_that_a_cached_call_picks(project, is_load_cached):
     script = f"""
@@ -319,6 +321,7 @@ def test_namesakes_that_were_sent_before_any_function_had_a_version_are_reused(p
     assert project.out == "True\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("start", ["", "raygo.shutdown()"], ids=["in the job", "between two jobs"])
 def test_plain_cloudpickle_and_a_cached_result_bring_one_class(project, start):
     script = f"""
@@ -353,6 +356,7 @@ def test_a_class_that_the_call_has_defined_may_come_back_from_its_subtasks(proje
     assert project.out == "3\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("label", ["Label", "raygo.get(ref)"])
 def test_a_task_s_class_that_a_call_gets_by_a_global_or_a_ref_is_this_run_s(project, label):
     script = f"""

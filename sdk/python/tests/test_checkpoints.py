@@ -85,6 +85,7 @@ def test_an_interrupted_call_changes_the_state_once(session, tmp_path, size):
     assert 8 * size < row.checkpoint_bytes < 8 * size + 1000
 
 
+@pytest.mark.long
 def test_a_call_that_always_crashes_fails_and_the_others_go_on(session):
     counter = Counter.remote()
     raising, crashing, last = counter.add_and_raise.remote(), counter.add_and_crash.remote(), counter.add.remote()
@@ -127,6 +128,7 @@ def test_a_checkpoint_that_cannot_be_restored_stays(session, tmp_path):
     assert get(counter.add.remote()) == 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("cls", "at_once"), [(Counter, 1), (Counter, 3), (AsyncCounter, 3)])
 def test_a_busy_actor_is_saved_at_its_interval(session, cls, at_once):
     counter = cls.options(checkpoint=0.05, max_concurrency=at_once).remote()
@@ -208,6 +210,7 @@ def test_an_instance_of_a_subclass_is_restored_as_one(session):
     assert get(counter.add.remote()) == "sub"
 
 
+@pytest.mark.long
 def test_calls_fail_if_every_restore_crashes(session):
     class Fragile(Counting):
         def __setstate__(self, state):
@@ -220,6 +223,7 @@ def test_calls_fail_if_every_restore_crashes(session):
     raygo.kill(counter)
 
 
+@pytest.mark.long
 def test_a_call_that_crashes_an_async_actor_fails_none_that_wait_behind_it(session):
     counter = AsyncCounter.options(max_concurrency=1).remote()
     crashing, *others = counter.keep.remote(lambda: os._exit(1)), counter.add.remote(), counter.add.remote()
@@ -292,6 +296,7 @@ def test_a_peer_that_drains_hands_its_actors_over(no_session):
         assert get([counter.add.remote() for counter in counters]) == [22] * 4
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("as_ref", [False, True])
 def test_the_large_results_of_answered_calls_outlive_the_machine(no_session, as_ref):
     @raygo.remote(checkpoint=True, num_cpus=1)
@@ -320,6 +325,7 @@ def test_the_large_results_of_answered_calls_outlive_the_machine(no_session, as_
         assert [picture[-1] for picture in pictures] == [(i + 1) // 2 for i in range(40)]
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("peers", [1, 3])
 def test_a_detached_actor_outlives_all_peers(no_session, peers):
     def find(peer):
@@ -355,6 +361,7 @@ def test_shutdown_does_not_fail_if_the_peer_of_a_detached_actor_dies_meanwhile(n
         assert not raygo.is_initialized()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("victim", ["the caller's owner", "the actor's owner"])
 def test_calls_from_a_laptop_count_once_at_an_actor_of_another_job(no_session, victim):
     calls = 1500  # more than a proxy has under way
@@ -406,6 +413,7 @@ class Managing(Counting):
         return get([helper.add.remote() for helper in self.kept.values()])
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("lifetime", [None, "detached"])
 def test_what_an_actor_has_made_follows_its_checkpoint(session, tmp_path, lifetime):
     manager = raygo.remote(checkpoint=True, lifetime=lifetime)(Managing).remote(tmp_path / "in the constructor")
@@ -420,6 +428,7 @@ def test_what_an_actor_has_made_follows_its_checkpoint(session, tmp_path, lifeti
     eventually(lambda: raygo.available_resources().get("CPU") == CPUS)
 
 
+@pytest.mark.long
 def test_what_was_made_since_the_last_interval_goes_unless_another_has_it(no_session):
     raygo.init("local", num_cpus=1)
     manager = raygo.remote(checkpoint=3600, lifetime="detached")(Managing).remote(None)
@@ -430,6 +439,7 @@ def test_what_was_made_since_the_last_interval_goes_unless_another_has_it(no_ses
     assert get([manager.ask.remote(), given.add.remote()]) == [[2, 2], 1]
 
 
+@pytest.mark.long
 def test_a_lookup_just_before_a_restart_keeps_nothing(no_session, monkeypatch):
     raygo.init("local", num_cpus=1)
     manager = raygo.remote(checkpoint=3600, lifetime="detached")(Managing).remote(None)

@@ -21,6 +21,7 @@ def compare(folder, first, count):
     assert run(sys.executable, program, str(first), str(count)).stdout == "all equal\n"
 
 
+@pytest.mark.long
 def test_random_classes(tmp_path):
     compare(tmp_path, 0, 150)
 

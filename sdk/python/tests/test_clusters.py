@@ -36,6 +36,7 @@ def test_own_modules_reach_a_bare_python(cluster, tmp_path):
     assert home.drive(tmp_path, script).stdout == f"1 2 3 {cluster.shared} main.py one.py pkg space\n"
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("tier", ["user", "namespaces", "landlock", "process-group"])
 def test_packages_are_installed_once_under_each_tier(cluster, tmp_path, tier):
     peer = cluster.add(f"--isolation={tier}")

@@ -31,6 +31,7 @@ def program(tmp_path_factory):
     return folder / "workdir"
 
 
+@pytest.mark.long
 def test_go_and_python_send_the_same_files(home, program, tmp_path):
     names = ["a.log", "keep.log", "top", "build/x", "docs/a/b.tmp", "docs/c.tmp", "out/x", "out/y", "#x", "n1", "nx"]
     names += [".env", ".git/HEAD", "venv/x", "secret", "a.excluded", "a.go", "cache", "with space", "deep/x/y"]
@@ -116,6 +117,7 @@ def test_a_large_folder_is_uploaded_without_python(home, tmp_path):
     assert {path.name: int(path.read_text()) for path in (tmp_path / "got").iterdir()} == {"size": 65 << 20}
 
 
+@pytest.mark.long
 def test_large_modules_that_come_after_init_are_uploaded_once(home, tmp_path):
     write(tmp_path, {f"late/lab/d\udce9{n}": "x" * (1 << 20) for n in range(34)})
     count = "import glob; n = len(glob.glob(__path__[0] + '/d\\udce9*'))"
@@ -174,6 +176,7 @@ def test_an_interrupted_upload_of_modules_is_repeated(home, tmp_path):
     assert home.drive(tmp_path / "program", script).stdout == "1\n"
 
 
+@pytest.mark.long
 def test_a_submitted_script_names_large_modules(home, tmp_path):
     script = """
         import ray
@@ -213,6 +216,7 @@ def test_large_files_of_a_detached_actor_outlast_the_peers_that_used_them(tmp_pa
         assert int(others[0].drive(tmp_path / "two", ask).stdout) == 20 << 20
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("address", "option"), [(None, "checkpoint=True"), (None, "max_restarts=1"), ("local", "max_restarts=1")]
 )

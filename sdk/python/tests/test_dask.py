@@ -34,6 +34,7 @@ def test_a_ref_in_a_graph_arrives_as_its_value():
     assert dask.delayed(lambda t, n: t.sum() + n)(table, one).compute() == table.sum() + 1
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(
     "make",
     [

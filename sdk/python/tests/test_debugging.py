@@ -64,6 +64,7 @@ DOUBLE = """
 """
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("stop", ["breakpoint()", "pdb.set_trace()", "raygo.util.pdb.set_trace()"])
 def test_a_breakpoint_is_reached_left_and_reached_again(home, tmp_path, stop):
     stop = "os.unlink(sys._getframe().f_code.co_filename); " + stop  # as on another machine
@@ -129,6 +130,7 @@ def test_the_debugger_opens_in_the_drivers_terminal_and_in_a_replay(home, tmp_pa
     assert "2042" in screen and "result 0: 43" in screen
 
 
+@pytest.mark.long
 @pytest.mark.linux("stacks of native code")
 def test_stacks_of_tasks_that_are_stuck(home, tmp_path):
     text = """

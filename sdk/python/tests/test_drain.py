@@ -86,6 +86,7 @@ def test_a_drained_program_saves_its_work_and_goes_on_elsewhere(tmp_path):
         assert "resumed from weights.zip" in peer.raygo("logs", job, "--raw")
 
 
+@pytest.mark.long
 def test_a_drain_after_an_undone_one_hands_the_files_over_again(tmp_path):
     with Cluster() as cluster:
         first, leaving = cluster.add(cpus=0), cluster.add("--labels=host=model")

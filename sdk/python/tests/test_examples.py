@@ -27,6 +27,7 @@ def test_example(name, expected, tmp_path):
     assert expected in subprocess.check_output([sys.executable, script], cwd=tmp_path, text=True, timeout=300)
 
 
+@pytest.mark.long
 def test_a_sort_beyond_the_stores_outlasts_a_peer(tmp_path):
     script = Path(__file__).resolve().parents[1] / "examples/big_sort.py"
     printed = subprocess.check_output([sys.executable, script, "0.4"], cwd=tmp_path, text=True, timeout=300)

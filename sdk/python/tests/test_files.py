@@ -86,6 +86,7 @@ def test_fetch_joins_the_peers_of_a_running_job(tmp_path):
         assert not list(cluster.dir.rglob("part?"))
 
 
+@pytest.mark.long
 def test_files_can_be_removed_as_soon_as_their_job_has_ended(tmp_path):
     script = """
         import os, pathlib, tempfile, ray
@@ -106,6 +107,7 @@ def test_files_can_be_removed_as_soon_as_their_job_has_ended(tmp_path):
         assert not list(cluster.dir.rglob("model"))
 
 
+@pytest.mark.long
 def test_a_file_beyond_the_limit_of_copies_stays_and_is_named_when_its_peer_dies(tmp_path):
     write(tmp_path, {"same.txt": "same", "log.txt": "old"})
     script = "echo new >log.txt; mkdir out; seq 300000 >out/many; truncate -s 2G huge; "
@@ -125,6 +127,7 @@ def test_a_file_beyond_the_limit_of_copies_stays_and_is_named_when_its_peer_dies
         assert "2.0 GiB  huge" in peer.raygo("fetch", job, "--list", "--dir", other.home)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("isolation", ["namespaces", "user"] if os.getuid() == 0 else ["namespaces"])
 def test_a_restart_finds_what_was_written_until_the_end_of_a_drain(tmp_path, isolation):
     with Cluster() as cluster:

@@ -77,6 +77,7 @@ def test_the_store_gets_its_room_back_when_the_child_ends(no_session):
     eventually(lambda: not pinned())
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("size", [SIZE, 100 * SIZE], ids=["in memory", "on disk"])
 @pytest.mark.parametrize("end", ["raygo.shutdown()", "sys.exit()", "os._exit(0)"])
 def test_a_child_outlives_its_parent_and_the_job(tmp_path, size, end):

@@ -18,6 +18,7 @@ def greet():
     return [job.value for job in gevent.joinall([gevent.spawn(lambda: time.sleep(0.01) or "hello")])]
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("concurrency", [1, 2])
 def test_an_actor_survives_the_patches_and_idle_times(no_session, concurrency):
     @raygo.remote(max_concurrency=concurrency)

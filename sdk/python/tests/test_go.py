@@ -64,6 +64,7 @@ def test_go_calls_python(home, tmp_path):
     assert "no attribute 'absent'" in out
 
 
+@pytest.mark.long
 def test_the_service_reads_a_digit(home, tmp_path):
     command = [built(SERVICE, tmp_path), "-listen=127.0.0.1:0"]
     with subprocess.Popen(command, cwd=SERVICE, env=home.env, stdout=subprocess.PIPE, text=True) as service:

@@ -60,6 +60,7 @@ def second(cluster):
     return Server(cluster, cluster.peers[1], RAY_AUTH_MODE="token")
 
 
+@pytest.mark.long
 def test_an_upload_at_one_server_is_submitted_at_another(first, second):
     path = "/api/packages/gcs/_ray_pkg_1.zip"
     assert second.send("GET", path)[0] == 404
@@ -74,6 +75,7 @@ def test_an_upload_at_one_server_is_submitted_at_another(first, second):
     assert jobs == second.json("GET", "/api/jobs/") and {job["type"] for job in jobs} == {"SUBMISSION"}
 
 
+@pytest.mark.long
 def test_a_submission_id_is_taken_once(cluster, first, second):
     name = "sixteen-letters!"  # as long as a job's ID
     job = {"entrypoint": f"echo ran | tee -a out {cluster.shared}/runs", "submission_id": name}
@@ -264,6 +266,7 @@ def test_what_a_server_took_outlives_it(lost):
         assert other.send("GET", "/api/healthz")[0] == other.send("GET", "/api/jobs/runs")[0] == 503
 
 
+@pytest.mark.long
 def test_a_job_that_is_uploaded_again_finds_its_cached_results(first):
     script = "import os, raygo\nread = raygo.remote(memoize='v1', inputs=['data'])"
     script += "(lambda: open('data').read() + os.urandom(8).hex())\n"
@@ -276,6 +279,7 @@ def test_a_job_that_is_uploaded_again_finds_its_cached_results(first):
     assert results[0] == results[1] and results[2].startswith("b")
 
 
+@pytest.mark.long
 def test_a_server_takes_jobs_after_its_temporary_directory_was_cleaned(cluster, tmp_path):
     server = Server(cluster, cluster.peers[0], TMPDIR=str(tmp_path))
     for _ in range(2):

@@ -26,6 +26,7 @@ def upload(server, name, data):
     return f"gcs://{name}"
 
 
+@pytest.mark.long
 def test_each_peer_receives_an_upload_once(cluster):
     first, second = (Server(cluster, peer) for peer in cluster.peers[:2])
     draw = random.Random(1)
@@ -47,6 +48,7 @@ def test_an_upload_outlives_the_machine_that_took_it(cluster):
     assert second.output(entrypoint="cat data", runtime_env=env) == "7\n"
 
 
+@pytest.mark.long
 def test_uploads_are_the_files_of_the_whole_job(cluster, tmp_path):
     server, peer = Server(cluster, cluster.peers[0]), cluster.peers[1]
     (tmp_path / "tool").write_text("#!/bin/sh\necho made >out; echo ready; exec sleep 600")

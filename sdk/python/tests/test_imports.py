@@ -134,6 +134,7 @@ def test_modules_that_come_after_init(folder, python):
     python("main.py")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 def test_the_modules_of_pytest(folder, python, mode):
     conftest = "import raygo\ndef pytest_sessionstart(): raygo.init()"
@@ -143,6 +144,7 @@ def test_the_modules_of_pytest(folder, python, mode):
     python("-c", start, f"--import-mode={mode}", "-p", "no:cacheprovider")
 
 
+@pytest.mark.long
 def test_a_module_and_a_zipapp_as_the_program(folder, python):
     main = program("from tool import part\ncheck(1, part.f)")
     write(folder, {"app/tool/__init__.py": "", "app/tool/part.py": "def f(): return 1", "app/__main__.py": main})
@@ -153,6 +155,7 @@ def test_a_module_and_a_zipapp_as_the_program(folder, python):
     python("-m", "tool.cli")
 
 
+@pytest.mark.long
 def test_a_peer_with_the_same_files_uses_them(cluster, folder, python):
     main = """
         import beside
@@ -173,11 +176,13 @@ def test_a_peer_with_the_same_files_uses_them(cluster, folder, python):
     python("main.py", addresses=[cluster.peers[0].env["RAYGO_ADDRESS"]])
 
 
+@pytest.mark.long
 def test_the_pythonpath_of_a_peer_counts(cluster, folder, python):
     write(folder, {"site-packages/of_the_peer.py": "n = 7"})
     python("-c", program("check(7, lambda: __import__('of_the_peer').n)"), path=[folder / "site-packages"])
 
 
+@pytest.mark.long
 def test_child_processes_import_ray(folder, python):
     main = """
         import multiprocessing, subprocess
@@ -198,6 +203,7 @@ def test_child_processes_import_ray(folder, python):
     python("-m", "raygo", "main.py")
 
 
+@pytest.mark.long
 def test_any_bytes_and_long_paths(folder, python, monkeypatch):
     deep = folder.parents[1] / ("r\udce9sum\udce9 " + "x" * 120)
     deep.mkdir()

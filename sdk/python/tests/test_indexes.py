@@ -46,6 +46,7 @@ def site():
         yield head, url
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("way", ["project", "script", "lock", pytest.param("lock-by-pip", marks=pytest.mark.long)])
 def test_each_package_comes_from_its_own_index(site, tmp_path, way):
     head, url = site
@@ -125,11 +126,13 @@ BY_EXTRAS = """dependencies = ["kernels"]
         sources.tensors = [{ index = "plain", extra = "cpu" }, { index = "our-vendor", extra = "gpu" }]"""
 
 
+@pytest.mark.long
 def test_markers_choose_between_two_builds_of_one_version(site, tmp_path):
     write(tmp_path, {"pyproject.toml": project(site[1], BY_MARKERS), "main.py": PROGRAM.format(env=None)})
     assert uv_run(site, tmp_path) == ["main", "private"]
 
 
+@pytest.mark.long
 @pytest.mark.linux("the command line of uv, or a build that fits the peer")
 def test_extras_choose_between_two_builds_of_one_version(site, tmp_path):
     write(tmp_path, {"pyproject.toml": project(site[1], BY_EXTRAS), "main.py": PROGRAM.format(env=None)})
@@ -137,6 +140,7 @@ def test_extras_choose_between_two_builds_of_one_version(site, tmp_path):
     assert uv_run(site, tmp_path) == ["main", "private"]  # it is still installed, and nothing says from where
 
 
+@pytest.mark.long
 def test_the_index_of_a_workspace_member_keeps_its_login(site, tmp_path):
     root = f"""
         [project]

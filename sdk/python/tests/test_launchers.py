@@ -130,6 +130,7 @@ def test_a_head_and_a_worker(head):
     assert "num-cpus" in ray("start", f"--address={head}", "--num-cpus=many", ok=False)
 
 
+@pytest.mark.long
 def test_a_machine_with_another_home_needs_the_token(head, tmp_path):
     (node,) = _started.nodes()
     token = Path(node.folder, "keys/token")
@@ -194,6 +195,7 @@ def test_a_peer_is_not_idle_while_it_starts_a_worker_for_a_task_without_cpus(no_
         assert driver.returncode == 0
 
 
+@pytest.mark.long
 def test_a_job_without_a_working_dir_runs_where_the_head_began(head):
     script = """
         import ray, helper
@@ -209,6 +211,7 @@ def test_a_job_without_a_working_dir_runs_where_the_head_began(head):
     assert "failed" in ray("job", "status", "j")
 
 
+@pytest.mark.long
 def test_the_client(head, tmp_path):
     client = JobSubmissionClient("http://localhost:8265")
     job = {"entrypoint": "cat data; sleep 3600", "submission_id": "mine", "metadata": {"a": "b=c"}}

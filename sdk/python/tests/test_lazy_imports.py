@@ -43,6 +43,7 @@ def test_a_lazy_name_is_imported_or_fails_where_it_is_used(tmp_path):
     assert run(sys.executable, tmp_path / "main.py").stdout == '["a", "b", 7] 1/2\nTrue\nTrue\n'
 
 
+@pytest.mark.long
 def test_the_cache_follows_a_module_s_lazy_imports(tmp_path):
     project = Project(tmp_path)
     library = """

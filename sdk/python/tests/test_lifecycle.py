@@ -130,6 +130,7 @@ def test_an_uncaught_error_shows_only_the_program_and_says_what_raygo_lacks(tmp_
     assert "Ray's core only" in err
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 @pytest.mark.parametrize("standing", [False, True])
 def test_no_process_outlives_a_driver(tmp_path, monkeypatch, request, how, standing):

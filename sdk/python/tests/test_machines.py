@@ -12,6 +12,7 @@ from raygo.runtime_env import RuntimeEnvConfig
 from raygo.util.queue import Queue
 
 
+@pytest.mark.long
 def test_a_host_that_lacks_a_package_names_the_line_that_ships_it(tmp_path):
     with Cluster() as cluster:
         run(sys.executable, "-m", "venv", "--without-pip", cluster.shared)
@@ -56,6 +57,7 @@ def test_one_error_names_all_packages_that_a_host_lacks_also_after_a_late_import
         assert laptop.drive(tmp_path, script).stdout == "attrs pluggy\nattrs iniconfig pluggy\n\n"
 
 
+@pytest.mark.long
 def test_a_missing_file_that_the_driver_has_names_the_host_and_working_dir(tmp_path):
     script = """
         import pandas

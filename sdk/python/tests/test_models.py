@@ -73,6 +73,7 @@ def test_endless_streams_take_turns_and_stay_bounded(peer, tmp_path):
     assert "made 3" not in peer.drive(tmp_path, script).stdout
 
 
+@pytest.mark.long
 @pytest.mark.linux("the present size of a process")
 def test_dead_models_do_not_pile_up(peer, tmp_path):
     script = """
@@ -166,6 +167,7 @@ def test_memory_counts_children_and_shared_pages_once(peer, tmp_path):
     peer.drive(tmp_path, ASK + script)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("work", "advice"),
     [
@@ -189,6 +191,7 @@ def test_explain_tells_loading_sleeping_and_computing_apart(peer, tmp_path, work
     peer.drive(write(tmp_path, {"slow.py": "import time; time.sleep(600)"}), ASK + script)
 
 
+@pytest.mark.long
 def test_a_buffer_that_fills_and_empties_causes_few_collections(peer, tmp_path):
     script = """
     import gc
@@ -217,6 +220,7 @@ def without_cpus():
         yield cluster.add(cpus=0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", ["peer", "without_cpus"])
 def test_only_awaited_generators_get_the_cpu_of_unread_streams(where, request, tmp_path):
     script = """
@@ -249,6 +253,7 @@ def test_only_awaited_generators_get_the_cpu_of_unread_streams(where, request, t
     peer.drive(tmp_path, script)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", ["peer", "without_cpus"])
 def test_polls_waits_and_groups_get_the_cpu_of_endless_streams(where, request, tmp_path):
     script = """

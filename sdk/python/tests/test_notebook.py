@@ -36,6 +36,7 @@ def notebook(tmp_path_factory):
         notebook.kernel.shutdown_kernel()
 
 
+@pytest.mark.long
 def test_a_function_defined_again_replaces_the_old_one(notebook):
     for value in "12":
         notebook.run(f"@ray.remote\ndef f(): return {value}")

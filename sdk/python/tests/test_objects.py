@@ -151,6 +151,7 @@ def test_get_returns_more_than_the_store_holds_and_it_outlives_the_job(small_sto
     assert [array.mean() for array in arrays] == list(range(1, 16))
 
 
+@pytest.mark.long
 def test_10000_items_pass_through_a_small_store(no_session):
     raygo.init(num_cpus=1, object_store_memory=32 * MIB, object_spilling_directory="off")
 

@@ -58,6 +58,7 @@ def test_secrets_reach_only_the_machines_of_their_user(cluster):
     until(lambda: not files_with(b"made-up", mine.home) + files_with(b"made-up", first.home))
 
 
+@pytest.mark.long
 def test_a_token_without_a_user_neither_gets_nor_gives_secrets(cluster):
     first = cluster.add(f"--cluster-key={cluster.dir}/key", "--resources=first=1")
     plain = join(cluster, "plain")
@@ -95,6 +96,7 @@ def test_only_an_own_job_sees_the_home_of_a_peer(cluster, monkeypatch):
     assert [peer.drive(cluster.shared, script).stdout for peer in (first, bobs)] == ["True\n", "False\n"]
 
 
+@pytest.mark.long
 def test_the_cluster_key_opens_only_the_homes_of_its_holders_machines(cluster, monkeypatch):
     first = cluster.add(f"--cluster-key={cluster.dir}/key")
     home = write(cluster.dir / "home", {".ssh/id": "not a key"})

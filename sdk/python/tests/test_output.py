@@ -34,6 +34,7 @@ def test_the_driver_draws_the_bar_of_a_task(session, monkeypatch):
     assert "raygo progress" not in screen.getvalue()
 
 
+@pytest.mark.long
 def test_a_task_waits_for_a_driver_that_reads_slowly(no_session, monkeypatch):
     class Slow(io.TextIOBase):
         lines = 0

@@ -28,6 +28,7 @@ def launch(how, peer, folder, script, **variables):
     return run("raygo", "logs", job, env=peer.env)
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("how", ["driver", "submitted"])
 @pytest.mark.linux("isolation")
 def test_tasks_have_their_machine_but_not_its_keys(cluster, tmp_path, how):
@@ -79,6 +80,7 @@ CHILD = """
     """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("how", "where"), [("driver", "far"), ("submitted", "strict")])
 def test_the_child_of_an_actor_joins_its_job_and_its_actors_end_with_it(cluster, tmp_path, how, where):
     script = f"""
@@ -108,6 +110,7 @@ def test_the_child_of_an_actor_joins_its_job_and_its_actors_end_with_it(cluster,
     assert (done.stdout + done.stderr).count("a rank looks") == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("address", ["local", None])
 def test_a_tasks_child_joins_unless_it_asks_for_a_peer_of_its_own(cluster, tmp_path, address):
     script = f"""

@@ -80,6 +80,7 @@ def test_a_peer_that_reaches_no_index_refuses_the_task(cluster, tmp_path):
     assert "RuntimeEnvSetupError" in done.stderr and "install the program's packages" in done.stderr
 
 
+@pytest.mark.long
 def test_a_host_needs_nothing_but_uv(cluster, tmp_path, monkeypatch):
     with Cluster() as bare:
         head = bare.add("--resources=head=9")
@@ -99,6 +100,7 @@ def test_a_host_needs_nothing_but_uv(cluster, tmp_path, monkeypatch):
     assert "far has [2]" in done.stdout and "from uv" in done.stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "line", ["uv run main.py", "uv venv env && uv pip install -p env sample==2 && env/bin/python main.py"]
 )
@@ -108,6 +110,7 @@ def test_the_tasks_of_a_command_have_the_environment_that_it_makes(cluster, tmp_
     assert "head has [2]" in said and "far has [2]" in said, said
 
 
+@pytest.mark.long
 def test_a_command_that_replaces_pythonpath_keeps_the_jobs_packages(cluster, tmp_path):
     line = "export PYTHONPATH=.; echo command $(sample); python main.py sample"
     flags = "--resources=far=1", '--runtime-env={"pip": ["sample==2"]}'
@@ -115,6 +118,7 @@ def test_a_command_that_replaces_pythonpath_keeps_the_jobs_packages(cluster, tmp
     assert "command 2" in said and "head has [2]" in said and "far has [2]" in said, said
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "env", [{"working_dir": ".", "py_executable": "uv run"}, {"py_modules": ["plugin-1-py3-none-any.whl"]}]
 )
@@ -124,6 +128,7 @@ def test_a_runtime_env_brings_what_it_depends_on(cluster, tmp_path, env):
     assert start(cluster.peers[0], tmp_path, "main.py", "sample").stdout == "head has [2]\nfar has [2]\n"
 
 
+@pytest.mark.long
 def test_the_driver_is_told_once_of_each_imported_package_that_differs(cluster, tmp_path):
     python = environment(tmp_path / "env", "sample==2", "later==2", "unused==2")
     script = """

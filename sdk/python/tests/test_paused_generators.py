@@ -44,6 +44,7 @@ def test_streams_that_are_read_in_turn_share_a_small_store():
         assert _sizes([rows.remote(100, 1 << 20) for _ in range(8)]) == 800 * [1 << 20]
 
 
+@pytest.mark.long
 def test_small_items_beyond_the_quota_of_the_owner_go_to_the_store():
     with Cluster() as cluster:
         cluster.add_node(num_cpus=1, memory=1 << 30)  # The quota is an eighth of that.

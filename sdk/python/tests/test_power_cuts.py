@@ -17,7 +17,8 @@ NO_DISKS = 77
 pytestmark = pytest.mark.linux("loop devices")
 
 
-@pytest.mark.parametrize("rounds", [2, pytest.param(12, marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize("rounds", [2, 12])
 def test_power_cuts_spoil_nothing(tmp_path, rounds):
     env = os.environ | {"PYTHONPATH": str(HERE), "PATH": f"{os.environ['PATH']}:/usr/sbin"}
     if subprocess.call([*APART, "true"]) or not shutil.which("mkfs.ext4", path=env["PATH"]):

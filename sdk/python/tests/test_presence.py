@@ -23,6 +23,7 @@ def test_a_silent_peer_is_alive_until_it_is_given_up(tmp_path):
         first.drive(tmp_path, script)
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(("signals", "preempted"), [("TERM", True), ("TERM KILL", True), ("KILL", False)])
 def test_an_actor_that_ends_with_a_draining_peer_was_preempted(tmp_path, signals, preempted):
     timeout = 1 if signals == "TERM" else 600

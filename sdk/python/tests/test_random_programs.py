@@ -29,6 +29,7 @@ def compare(cluster, folder, job, seeds):
     assert "all equal" in output, output
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("job", JOBS)
 def test_fixed_seeds(cluster, tmp_path, job):
     compare(cluster, tmp_path, job, [10 * len(cluster.peers) + JOBS.index(job)])
@@ -65,6 +66,7 @@ WIDE = """
 
 
 # The items of a stream travel in messages. Most results of a call with very many lie in the store.
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("returns", "count", "size"),
     [("streaming", 3000, 8000), pytest.param(99_990, 99_990, 100, marks=pytest.mark.long)],

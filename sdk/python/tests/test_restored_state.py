@@ -45,15 +45,18 @@ def check(folder, names, imported=False):
     assert "warning" not in done.stderr
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize("imported", [False, True])
 def test_what_the_code_and_the_process_have_is_kept(tmp_path, imported):
     check(tmp_path, ["Variables", "Objects", "Process", "Ordinary", "Large", "Delegating"], imported)
 
 
+@pytest.mark.long
 def test_arrays_share_what_they_did_and_frames_do_not(tmp_path):
     check(tmp_path, ["Arrays", "LargeArrays", "Aliases", "Frames"])
 
 
+@pytest.mark.long
 def test_what_cannot_be_kept_fails_the_first_call_by_name(tmp_path):
     check(tmp_path, "Ticking Polling Mapped Locking Writing Viewing Addressing Signalled".split())
 

@@ -141,6 +141,7 @@ def test_a_bundle_leaves_out_what_git_would_and_ignores_times(tmp_path):
     assert pack() == before
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("tool", ["pip", "uv"])
 def test_installed_packages_stay_unless_another_version_is_named(tmp_path, monkeypatch, tool):
     offline = wheel(tmp_path / "wheels", 1)[:2]
@@ -219,6 +220,7 @@ def test_variables_need_no_braces(monkeypatch):
     assert value("os.environ['B']", env_vars={"B": "$OURS:${UNSET}:$UNSET"}) == "a::$UNSET"
 
 
+@pytest.mark.long
 def test_pip_obeys_its_settings_and_the_files_that_requirements_name(tmp_path):
     for version in (1, 2):
         wheel(tmp_path / "wheels", version)

@@ -88,6 +88,7 @@ def test_a_module_that_the_driver_does_not_import_reaches_another_machine(tmp_pa
         drive(front, tmp_path, "", " assert loads(num_cpus=1) == 1")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("seed", "distinct"), [(None, 2), (7, 1)])
 def test_only_seeded_generators_repeat(peer, tmp_path, seed, distinct):
     module = f"""import random, numpy.random as nr
@@ -104,6 +105,7 @@ ALL = random, nr, random.Random({seed}), nr.default_rng({seed}), nr.RandomState(
     drive(peer, tmp_path, module, script)
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(
     ("module", "options", "reason"),
     [
@@ -138,6 +140,7 @@ def test_a_missing_module_fails_the_call(peer, tmp_path):
     assert "No module named 'modle'" in drive(peer, tmp_path, "", script).stdout
 
 
+@pytest.mark.long
 def test_a_cached_function_declares_what_the_import_has_read(peer, tmp_path):
     script = """
     @raygo.remote(memoize="v1", inputs=[INPUT])
@@ -195,12 +198,14 @@ def test_each_worker_has_its_own_temporary_folder(peer, tmp_path):
     assert "they have made" in drive(peer, tmp_path, module, "assert len({*in_new_actors('FOLDER.name')}) == 2").stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("generator", "imports"), [("np.random", 1), ("np.random.RandomState(1)", 2)])
 def test_a_seed_of_none_is_no_seed(peer, tmp_path, generator, imports):
     module = f"import numpy as np\nRNG = {generator}\nRNG.seed(None)\nRNG.randn(200_001)"
     drive(peer, tmp_path, module, f"assert len({{*in_new_actors('RNG.randn()')}}) == 2 and loads() == {imports}")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("library", "imports"),
     [

@@ -52,6 +52,7 @@ def test_a_script_runs_with_its_folder_and_its_calls_are_its_jobs(cluster, tmp_p
     assert (code, row["state"], row["exit_code"], row["name"], row["finished"]) == (0, "FINISHED", 0, "train.py", 2)
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(("line", "code"), [("sys.exit(3)", 3), ("1 / 0", 1), ("os._exit(4)", 4)])
 def test_a_script_that_ends_by_itself_gives_its_exit_code_and_runs_once(cluster, tmp_path, line, code):
     write(tmp_path, {"main.py": f"import os, sys\nprint('began', flush=True)\n{line}"})
@@ -80,6 +81,7 @@ def test_a_script_that_does_not_compile_is_not_submitted(cluster, tmp_path):
     assert not done.stdout and "line 1" in done.stderr
 
 
+@pytest.mark.long
 def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(tmp_path):
     """The calls have all that could make them look new, and the last owner joins only after them."""
     script = """
@@ -149,6 +151,7 @@ def test_a_script_starts_again_when_its_machines_die_and_memoized_calls_do_not(t
         assert until(lambda: printed_at([last]))[1] == first
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(
     ("git", "args", "hidden"),
     [

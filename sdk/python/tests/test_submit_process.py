@@ -34,6 +34,7 @@ def output_of(peer, job, code=0):
     return output
 
 
+@pytest.mark.long
 def test_a_script_and_its_children_see_what_they_do_under_run(cluster, tmp_path):
     script = """
         import multiprocessing, os, pathlib, signal, subprocess, sys, ray
@@ -85,6 +86,7 @@ def test_a_program_holds_its_resources_and_runs_here_with_a_warning(cluster, tmp
     assert output_of(cluster.peers[0], done.stdout.strip()) == "0.25\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["SIGTERM", "SIGINT"])
 def test_a_cancelled_program_saves_what_its_actor_has(cluster, tmp_path, name):
     script = """
@@ -125,6 +127,7 @@ def test_a_program_that_ignores_a_cancel_is_killed(cluster, tmp_path):
     assert output_of(peer, job, 130) == "began\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", [signal.SIGKILL, pytest.param(signal.SIGSTOP, marks=pytest.mark.long)])
 def test_two_copies_never_run_at_once(tmp_path, fault):
     """Only the peer is hit. The lock is held by a child that has left the program's session."""
@@ -146,6 +149,7 @@ def test_two_copies_never_run_at_once(tmp_path, fault):
         first.raygo("cancel", job)
 
 
+@pytest.mark.long
 def test_of_two_peers_the_other_runs_its_jobs_without_the_submitter(tmp_path):
     """One job runs and one is queued behind it when their submitter is killed."""
     script = f"until [ -e {tmp_path}/go ]; do sleep .1; done"
@@ -159,6 +163,7 @@ def test_of_two_peers_the_other_runs_its_jobs_without_the_submitter(tmp_path):
             runner.raygo("wait", job)
 
 
+@pytest.mark.long
 def test_a_command_runs_where_there_is_no_python(cluster, tmp_path):
     folder, peer = tmp_path / "project", cluster.peers[0]
     write(
@@ -179,6 +184,7 @@ def test_a_command_runs_where_there_is_no_python(cluster, tmp_path):
     assert {file.name: file.read_text() for file in (tmp_path / "got").iterdir()} == {"out": "!"}
 
 
+@pytest.mark.long
 def test_processes_and_restarts_do_not_take_each_others_classes_for_their_own(cluster, tmp_path):
     script = """
         import enum, subprocess, sys, ray
@@ -203,6 +209,7 @@ def test_processes_and_restarts_do_not_take_each_others_classes_for_their_own(cl
     assert sorted(output_of(peer, job).splitlines()) == ["cat cat", "cat cat", "dog dog", "owl owl"]
 
 
+@pytest.mark.long
 def test_placement_groups_end_with_the_process_that_they_were_made_for(cluster, tmp_path):
     script = """
         import os, sys, ray
@@ -232,6 +239,7 @@ def test_placement_groups_end_with_the_process_that_they_were_made_for(cluster, 
     assert (tmp_path / "log").read_text() == 4 * "reserved\n"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("code", [0, 3])
 def test_a_detached_actor_changes_nothing_about_the_programs_end(cluster, tmp_path, code):
     script = """
@@ -265,6 +273,7 @@ def test_a_detached_actor_changes_nothing_about_the_programs_end(cluster, tmp_pa
     output_of(peer, job, code)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("where", ["desk", "shelf"])
 def test_a_program_is_told_why_its_task_waits(cluster, tmp_path, where):
     """One of the two places is the job's owner."""

@@ -91,6 +91,7 @@ def test_the_process_is_like_a_new_one(peer, tmp_path):
     drive(peer, tmp_path, script)
 
 
+@pytest.mark.long
 def test_each_worker_has_its_own_random_numbers_and_pid(peer, tmp_path):
     script = """
     def draw(np, pd):
@@ -119,6 +120,7 @@ def test_torch_has_its_own_seed_and_the_number_of_threads(peer, tmp_path):
     drive(peer, tmp_path, script)
 
 
+@pytest.mark.long
 def test_packages_read_the_workers_own_variables(peer, tmp_path):
     script = """
     def read(np, pd):
@@ -132,6 +134,7 @@ def test_packages_read_the_workers_own_variables(peer, tmp_path):
     drive(peer, tmp_path, script)
 
 
+@pytest.mark.long
 def test_the_programs_modules_run_in_each_worker_and_before_the_packages(peer, tmp_path):
     module = """
     import os
@@ -151,6 +154,7 @@ def test_the_programs_modules_run_in_each_worker_and_before_the_packages(peer, t
     drive(peer, write(tmp_path, {"own.py": module}), script)
 
 
+@pytest.mark.long
 def test_output_exit_status_and_children(peer, tmp_path):
     script = """
     def start_daemon(*_):
@@ -171,6 +175,7 @@ def test_output_exit_status_and_children(peer, tmp_path):
     assert "exit code 7" in done.stdout
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_template_that_dies_or_hangs_costs_only_time(peer, tmp_path, fault):
     script = """
@@ -193,6 +198,7 @@ def test_a_template_that_dies_or_hangs_costs_only_time(peer, tmp_path, fault):
     until(lambda: not templates_of(peer) and not Path(f"/proc/{template}").exists())  # they end with their job
 
 
+@pytest.mark.long
 def test_the_metrics_count_forks_and_a_template_that_refuses(tmp_path):
     script = """
     started(Frames)
@@ -208,6 +214,7 @@ def test_the_metrics_count_forks_and_a_template_that_refuses(tmp_path):
     assert 'raygo_worker_forks_missed_total{reason="bound"} 0' in metrics.splitlines()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "file, code",
     [
@@ -228,11 +235,13 @@ def test_what_the_start_of_an_interpreter_leaves_is_not_shared(tmp_path, file, c
             run(cluster.shared / "bin/python", *as_ray, write(tmp_path, {"main.py": program}) / "main.py", env=peer.env)
 
 
+@pytest.mark.long
 def test_the_workers_of_an_unedited_ray_program_are_forked(peer, tmp_path):
     write(tmp_path, {"main.py": "import ray as raygo\n" + PROGRAM + "started(Frames)"})
     run(sys.executable, "-m", "raygo", tmp_path / "main.py", env=peer.env)
 
 
+@pytest.mark.long
 def test_the_setting_turns_templates_off(peer, tmp_path):
     program = "import raygo\n" + PROGRAM + "started(Plain, forked=[False] * 3)"
     run(sys.executable, write(tmp_path, {"main.py": program}) / "main.py", env=peer.env | {"RAYGO_TEMPLATES": "off"})

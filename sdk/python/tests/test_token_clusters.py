@@ -75,6 +75,7 @@ def test_a_token_forms_a_cluster_and_admits_clients(site):
     assert "short enough to guess" in site.run("stranger", *join, ok=False, RAY_AUTH_TOKEN="secret")
 
 
+@pytest.mark.long
 def test_a_worker_that_joins_by_the_heads_file_is_a_machine_of_the_same_user(site):
     site.head()
     (file,) = site.folder.glob("head/*/keys/token")
@@ -144,6 +145,7 @@ def test_the_token_stays_on_its_machine(site):
     assert holders == [file]
 
 
+@pytest.mark.long
 def test_symmetric_run_on_one_machine(site):
     words = *RAY, "symmetric-run", "--num-cpus", "3", "--address", site.address, "--include-dashboard=false"
     Path("main.py").write_text(COUNT + "; import sys; print(sys.argv[1:]); sys.exit(7)")
@@ -154,6 +156,7 @@ def test_symmetric_run_on_one_machine(site):
     assert "to itself" in site.run("head", *words, "--min-nodes=2", "--", "true", ok=False)
 
 
+@pytest.mark.long
 def test_init_admits_other_machines_only_if_a_variable_names_the_token(site):
     program = """if True:
         import raygo

@@ -87,6 +87,7 @@ def their_refs_are_pickled(actor):
     return cloudpickle.loads(raygo.get(pickled))
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(
     "scene",
     [

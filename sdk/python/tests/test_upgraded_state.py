@@ -117,6 +117,7 @@ GROUPS = [(CARRIED[:4], False), (CARRIED[4:], False), (REFUSED[:4], False), (REF
 IN_MODULES = [pytest.param(cases, True, marks=pytest.mark.long) for cases in (CARRIED, REFUSED[2:7])]
 
 
+@pytest.mark.long_after_first
 @pytest.mark.parametrize(("cases", "in_modules"), GROUPS + IN_MODULES)
 def test_an_upgrade_carries_the_state_or_is_refused_by_name(cases, in_modules, monkeypatch):
     monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
