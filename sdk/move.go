@@ -12,49 +12,68 @@ import (
 	"github.com/raygo/raygo/internal/model"
 )
 
-// A call with retries waits for its actor's restart, which never ends if the actor's machine is gone and no other
-// has room. So a pool sends such a call to another actor too. If that answers first, the call has moved: its ref
-// stands for the second call from then on.
+// This file lets a pool move a call away from an actor that does not come back. A call with retries waits for its
+// actor's restart, which never happens if the actor's machine is gone and no other has the resources. So the pool
+// sends a hedged request:
+//
+//  1. If the call may move (mayMove), the SDK keeps a copy of its encoded frame, which the pool takes (takeMovable).
+//  2. Once the call has run for stuckAfter, the pool probes the actor until it finds a long restart (moveIfStuck).
+//  3. The pool suspends that actor, and sends the copy to another one as a new task (sendTo).
+//  4. If the second call finishes first, the original ref is forwarded to its result (forward).
+//  5. The slower call is cancelled, unless it is the original and others may be waiting for it (isPassedOn).
+//
+// Invariant: a ref resolves once, either to its own outcome or to a forward. Both happen under attachment.mu.
 
-// stuckAfter is how long a pool's call runs before the pool asks whether its actor is restarting.
+// stuckAfter is how long a pool's call runs before the pool probes its actor, and the interval between probes.
 const stuckAfter = 2 * time.Second
 
-// mobility is the part of a handle that says whether a call can move.
+// mobility is the part of a handle that determines whether a call can move. The first two fields are used in an
+// actor's handle, and the other two in a result's.
 type mobility struct {
-	// In an actor's handle, isReplaceable says that a restart loses the state anyway and that no name leads to it.
-	// poolCalls counts the calls of CallPool that have chosen the actor and are running their closure.
+	// isReplaceable is true if the actor has neither checkpoints nor a name. A restart would lose its state anyway,
+	// so another actor of its pool is as good.
 	isReplaceable bool
-	poolCalls     atomic.Int32
-	// In a result's handle, movable waits for the pool to take it. isArgument says that the ref was given to a
-	// call, which goes on waiting for this very object.
-	movable    atomic.Pointer[movableCall]
+	// poolCalls counts the calls of CallPool that have chosen the actor and are running their closure.
+	poolCalls atomic.Int32
+
+	// movable holds the copy of the call until the pool takes it.
+	movable atomic.Pointer[movableCall]
+	// isArgument is true once the ref was passed to another call, which waits for the original object even after a
+	// forward.
 	isArgument atomic.Bool
 }
 
-// movableCall is what it takes to send a call to another actor.
+// movableCall is a copy of a method call, from which it can be sent to another actor.
+//
+// Invariant: frame is never modified, and ends with nested >= 1 object IDs, of which the first is an actor's handle.
+// Invariant: of the copies of one call, at most one has stored set, so those objects are released only once.
+// Invariant: moves < MaxRetries, unless MaxRetries is negative, which means unlimited.
 type movableCall struct {
 	sc  *scope
 	ctx context.Context
 	co  *callOptions
-	// frame is the call's Submit. It ends with that many nested refs, of which the first is the actor's.
+	// frame is the encoded ipc.Submit of the original call, and nested is the number of its nested refs.
 	frame  []byte
 	nested int
-	// arguments keeps the objects that the frame names. stored has those that were made for this call.
+	// arguments keeps the objects that the frame refers to alive. stored has those that were put for this call.
 	arguments, stored []*handle
 
+	// actor is the actor to which this copy was sent, and result is the handle of that call's result.
 	actor, result *handle
-	// moves counts the moves so far. MaxRetries bounds it.
+	// moves counts how often the call has been sent to another actor.
 	moves int
 }
 
-// mayMove reports whether a call of the actor that begins now is one that a pool can move.
+// mayMove reports whether a pool could move a call of the actor that begins now. The call must come from CallPool,
+// allow retries, and have a single result.
 func (co *callOptions) mayMove(actor *handle) bool {
 	o := &co.wire
 	return actor.poolCalls.Load() > 0 && actor.isReplaceable &&
 		o.MaxRetries != 0 && o.NumReturns == 1 && o.Parts() == 0 && !o.Generator
 }
 
-// keepMovable leaves a copy of a call that was sent in the handle of its result.
+// keepMovable stores a copy of a call that was sent in the handle of its result. The copy takes over the call's
+// stored arguments.
 func (c *call) keepMovable(frame []byte, result *handle) {
 	result.movable.Store(&movableCall{
 		sc: c.sc, ctx: c.ctx, co: c.co, frame: bytes.Clone(frame), nested: len(c.enc.nested),
@@ -63,7 +82,7 @@ func (c *call) keepMovable(frame []byte, result *handle) {
 	c.stored = nil
 }
 
-// takeMovable returns the copy of a call of that actor, or nil.
+// takeMovable removes the copy of a call from its result's handle. It returns nil unless the call went to actor.
 func takeMovable(result, actor *handle) *movableCall {
 	if result == nil {
 		return nil
@@ -74,7 +93,7 @@ func takeMovable(result, actor *handle) *movableCall {
 	return nil
 }
 
-// moveIfStuck moves the call if its actor keeps restarting. The caller calls end when the call has ended.
+// moveIfStuck moves the call if its actor keeps restarting. The caller must call end once the call has ended.
 func (c *crew) moveIfStuck(call *movableCall, from *member) (end func()) {
 	ctx, cancel := context.WithCancel(c.open)
 	timer := time.AfterFunc(stuckAfter, func() {
@@ -88,7 +107,7 @@ func (c *crew) moveIfStuck(call *movableCall, from *member) (end func()) {
 	})
 	return func() {
 		cancel()
-		if neverAsked := timer.Stop(); neverAsked {
+		if neverFired := timer.Stop(); neverFired {
 			call.releaseStored()
 		}
 	}
@@ -100,10 +119,11 @@ func (call *movableCall) releaseStored() {
 	}
 }
 
-// awaitLongRestart waits until two probes in a row have failed for a restart. The first may have met a crash, after
-// which the actor is back at once. It reports false if ctx ends first.
+// awaitLongRestart waits until two consecutive probes find the actor unavailable. One is not enough, since it may
+// have coincided with a crash after which the actor restarts at once. It reports false if ctx ends first.
 func awaitLongRestart(ctx context.Context, actor Actor[any]) bool {
-	for failed := 0; failed < 2; {
+	const failuresInARow = 2
+	for failed := 0; failed < failuresInARow; {
 		if probe(ctx, quickProbe, actor).Code == model.CodeActorUnavailable {
 			failed++
 			continue
@@ -118,7 +138,7 @@ func awaitLongRestart(ctx context.Context, actor Actor[any]) bool {
 	return true
 }
 
-// move sends a call to another member, and cancels the slower of the two. ctx ends when the first call does.
+// move sends a call to another actor of the pool, and cancels the slower call. ctx ends when the first call does.
 func (c *crew) move(ctx context.Context, call *movableCall, from *member) {
 	to, err := c.acquire(ctx)
 	if err != nil {
@@ -155,10 +175,8 @@ func (call *movableCall) sendTo(actor *handle) *handle {
 	if actor.e.s != s || s.failure() != nil {
 		return nil
 	}
-	task, frame := s.nextTask(), bytes.Clone(call.frame)
-	head, _ := ipc.Begin(nil, ipc.TypeSubmit)
-	copy(frame[len(head):], binary.LittleEndian.AppendUint32(task[:], class.id))
-	copy(frame[len(frame)-call.nested*len(actor.e.id):], actor.e.id[:])
+	task := s.nextTask()
+	frame := call.frameFor(task, class.id, actor.e.id)
 	e := s.newEntry(task.Object(0))
 	e.pushed = true
 	result := s.made(e)
@@ -169,20 +187,40 @@ func (call *movableCall) sendTo(actor *handle) *handle {
 	if limit := call.co.wire.MaxRetries; limit < 0 || call.moves+1 < limit {
 		next := *call
 		next.actor, next.result, next.moves = actor, result, call.moves+1
-		call.stored = nil // The copy releases them.
+		call.stored = nil // next releases them.
 		result.movable.Store(&next)
 	}
 	return result
 }
 
-// moved is the outcome of a call that has moved. The entry's next has the result. No frame has this kind.
+// frameFor returns a copy of the call's frame with another task ID, class and actor. All three have a fixed size and
+// position (see ipc.Submit), so they are overwritten in place:
+//
+//	header · task · class · flags, parent, arguments · count · actor · other nested refs
+//
+// Encoding the call again is no option, because the caller may have modified its arguments since.
+func (call *movableCall) frameFor(task model.TaskID, class uint32, actor model.ObjectID) []byte {
+	header, _ := ipc.Begin(nil, ipc.TypeSubmit)
+	taskAt := len(header)
+	classAt := taskAt + len(task)
+	actorAt := len(call.frame) - call.nested*len(actor)
+
+	frame := bytes.Clone(call.frame)
+	copy(frame[taskAt:], task[:])
+	binary.LittleEndian.PutUint32(frame[classAt:], class)
+	copy(frame[actorAt:], actor[:])
+	return frame
+}
+
+// moved is the outcome of a forwarded ref. The entry's next field has the handle of the actual result.
 var moved = &outcome{kind: valueMoved}
 
+// valueMoved is a kind of value that exists only inside this process, and never in a frame.
 const valueMoved ipc.ValueKind = 255
 
-// forward has one handle stand for the object of another. It reports false if the first has its own outcome already.
+// forward makes from resolve to the object of to. It reports false if from is already resolved.
 func (s *attachment) forward(from, to *handle) bool {
-	defer s.poke() // One of the waiters may be the reader.
+	defer s.poke() // One of the waiters may be reading the connection.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if from.e.out.Load() != nil {

@@ -18,10 +18,19 @@ import (
 	"github.com/raygo/raygo/internal/platform"
 )
 
-// A program that raygo submit starts does not run its driver. It begins a detached job with one task, and
-// exits. That task executes the program again, on the cluster. ipc.ScriptName has the protocol.
+// This file implements the program's side of raygo submit. The program of a submitted job is called its script, and
+// ipc.ScriptName documents the protocol. The same binary runs three times, and environment variables select its role:
+//
+//  1. The submitter (ipc.SubmitVariable) runs on the user's machine. Instead of running the driver, it creates a
+//     detached job with the single task runScript, and exits (submitIfAsked).
+//  2. That task's worker (ipc.ScriptVariable) runs on the cluster. It unpacks the program's folder, and replaces
+//     itself with the program by exec (runScript).
+//  3. The program (ipc.ScriptSocketVariable) then runs as a driver, which joins the existing job (joinSubmitted).
+//
+// Invariant: runScript is in the function registry only in the worker of step 2. A driver can join or attach to a job
+// only if it has the job's functions, so the submitter must report the same functions as any other run of the program.
 
-// The task's worker serves before main, so that none of the program's code runs twice there.
+// The worker of step 2 starts serving before main, so that main runs only once on the cluster, in step 3.
 func init() {
 	if os.Getenv(WorkerEnv) != "" && isScript() {
 		Func1(runScript)
@@ -29,7 +38,7 @@ func init() {
 	}
 }
 
-// isScript reports whether this worker is the script's.
+// isScript reports whether this worker was started to run the script.
 func isScript() bool { return os.Getenv(ipc.ScriptVariable) != "" }
 
 // submitted reports whether this process is a submitted program, or descends from one.
@@ -37,19 +46,19 @@ func submitted() bool { return os.Getenv(ipc.ScriptSocketVariable) != "" }
 
 // submitIfAsked submits the program and exits, if raygo submit has started it.
 func submitIfAsked(opts []InitOption) {
-	answer := os.Getenv(ipc.SubmitVariable)
-	if answer == "" {
+	idFile := os.Getenv(ipc.SubmitVariable)
+	if idFile == "" {
 		return
 	}
-	if err := submit(context.Background(), answer, opts); err != nil {
+	if err := submit(context.Background(), idFile, opts); err != nil {
 		complain(err)
 		os.Exit(1)
 	}
 	os.Exit(0)
 }
 
-// askedScript reads what raygo submit asks for.
-func askedScript() (*ipc.Script, error) {
+// scriptSettings decodes the settings that raygo submit has passed in the environment.
+func scriptSettings() (*ipc.Script, error) {
 	script := &ipc.Script{}
 	encoded, err := hex.DecodeString(os.Getenv(ipc.SettingsVariable))
 	if err == nil {
@@ -61,9 +70,9 @@ func askedScript() (*ipc.Script, error) {
 	return script, nil
 }
 
-// submit begins the job, writes its ID to the file answer, and waits until it can do without this machine.
-func submit(ctx context.Context, answer string, opts []InitOption) error {
-	script, err := askedScript()
+// submit creates the job, writes its ID to the file idFile, and waits until the job no longer depends on this machine.
+func submit(ctx context.Context, idFile string, opts []InitOption) error {
+	script, err := scriptSettings()
 	if err != nil {
 		return err
 	}
@@ -83,16 +92,12 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 		return errors.New("a submitted program has a job of its own, and cannot use Attach")
 	}
 	conf.address, conf.dialer, conf.conn = "", nil, nil // raygo submit has chosen the peer
-	if conf.workingDir != "" {                          // it takes the folder's place
+	if conf.workingDir != "" {                          // it replaces the folder
 		folder = ipc.Folder{Command: folder.Command}
 		packed = ipc.Marshal(&folder)
 	}
 	conf.detached, conf.logToDriver, conf.script = true, false, script
-	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(script.Restarts), MaxCalls(1),
-		Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs}))
-	registry.Lock()
-	delete(registry.byName, task.options.f.name) // a program that attaches must have the job's functions
-	registry.Unlock()
+	task := scriptTask(script)
 	s, err := openSession(ctx, conf)
 	if err != nil {
 		return err
@@ -105,11 +110,22 @@ func submit(ctx context.Context, answer string, opts []InitOption) error {
 		task = task.Options(Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs, ipc.ArchivesVariable: name}))
 	}
 	ref := task.Remote(WithSession(ctx, s), packed)
-	_ = ref.ID() // the job keeps the result, by which a later owner knows that the program has ended
-	return errors.Join(os.WriteFile(answer, []byte(s.JobID()), 0o600), s.Close())
+	_ = ref.ID() // ID makes the job keep the result, which tells a later owner that the program has ended.
+	return errors.Join(os.WriteFile(idFile, []byte(s.JobID()), 0o600), s.Close())
 }
 
-// runScript is the task. It replaces its worker with the program.
+// scriptTask returns the task that runs the script. Func1 registers every function that it is given, so the entry is
+// removed again, to maintain this file's invariant.
+func scriptTask(script *ipc.Script) *Task1[[]byte, bool] {
+	task := Func1(runScript, Name(ipc.ScriptName), NumCPUs(0), MaxRetries(script.Restarts), MaxCalls(1),
+		Env(map[string]string{ipc.ScriptVariable: ipc.ScriptExecs}))
+	registry.Lock()
+	defer registry.Unlock()
+	delete(registry.byName, task.options.f.name)
+	return task
+}
+
+// runScript replaces its worker process with the program, so it returns only on an error. packed is an ipc.Folder.
 func runScript(ctx context.Context, packed []byte) (bool, error) {
 	var folder ipc.Folder
 	if err := ipc.Unmarshal(packed, &folder); err != nil {
@@ -130,13 +146,13 @@ func runScript(ctx context.Context, packed []byte) (bool, error) {
 	}
 	err = execute(folder.Command)
 	complain(err)
-	return false, fmt.Errorf("%s: %w", ipc.ScriptExited(notExecuted), err)
+	return false, fmt.Errorf("%s: %w", ipc.ScriptExited(exitNotFound), err)
 }
 
-// notExecuted is the exit code that shells give a command which they cannot find.
-const notExecuted = 127
+// exitNotFound is the exit code that shells use for a command which they cannot find.
+const exitNotFound = 127
 
-// execute replaces this process with a command, or without one with this program.
+// execute replaces this process with command, or with this program if command is empty.
 func execute(command []string) error {
 	if len(command) == 0 {
 		return syscall.Exec(platform.Self(), os.Args, os.Environ())
@@ -152,10 +168,12 @@ func execute(command []string) error {
 	return fmt.Errorf("execute %s: %w", command[0], err)
 }
 
-// fileClockTick is more than the step of the clock by which files get their times.
+// fileClockTick exceeds the resolution of the kernel's file timestamps.
 const fileClockTick = 20 * time.Millisecond
 
-// markFolder writes the ipc.ScriptMarker, unless an earlier attempt has.
+// markFolder writes the ipc.ScriptMarker, unless an earlier attempt has. Package jobdir may compare the marker's change
+// time with that of other files, and takes those that are strictly older for inputs rather than results. So markFolder
+// first waits for the file clock to advance past the files that were just unpacked.
 func markFolder(jobDir, folder string) error {
 	marker := filepath.Join(jobDir, ipc.ScriptMarker)
 	if have, _ := os.ReadFile(marker); string(have) == folder {
@@ -165,7 +183,8 @@ func markFolder(jobDir, folder string) error {
 	return os.WriteFile(marker, []byte(folder), 0o600)
 }
 
-// joinSubmitted is Init in a submitted program, whose peer is chosen already. A cancel ends its context.
+// joinSubmitted is Init in a submitted program: it connects to the job's socket, whatever address was configured.
+// Cancelling the job sends SIGTERM, which ends the returned context.
 func joinSubmitted(ctx context.Context, conf config) (context.Context, *Session, error) {
 	conf.address, conf.dialer, conf.conn = "unix://"+os.Getenv(ipc.ScriptSocketVariable), nil, nil
 	s, err := openSession(ctx, conf)

@@ -21,24 +21,40 @@ import (
 	"github.com/raygo/raygo/node"
 )
 
+// This file decides when a peer with --idle-timeout stops by itself. The timeout restarts whenever one of these holds:
+//
+//   - The peer has work, has had a call since the last poll, or has files that it cannot hand over yet (waitIdle).
+//   - The keep-alive condition of --kept-by holds (keepAlive).
+//   - The peer has no link to the autoscaler of --scaled-by, and some peer may have work (unattended.go).
+//
+// When the timeout expires, the peer drains, copies its jobs' files to other peers, and stops.
+
 const (
-	// keptByInput is the value of --kept-by that stands for the process that holds stdin open.
+	// keptByInput is the value of --kept-by that keeps the peer running while stdin is open.
 	keptByInput = "stdin"
-	// idlePoll is how often a peer with --idle-timeout looks whether it has work.
+	// idlePoll is how often the conditions above are checked.
 	idlePoll = 250 * time.Millisecond
-	// untilDone is the timeout of an idle peer's drain.
-	untilDone = 365 * 24 * time.Hour
+	// noDrainTimeout stands in for an unlimited timeout. Nobody is waiting for an idle peer to stop, so a task that
+	// arrived at the last moment may take as long as it needs.
+	noDrainTimeout = 365 * 24 * time.Hour
 )
 
-// leaving holds the flags that decide when an idle peer stops by itself.
+// leaving holds the flags that decide when an idle peer stops by itself. The invariants hold once check has passed.
 type leaving struct {
 	// idle is how long the peer must be without work before it leaves. 0 means that it never does.
+	//
+	// Invariant: idle >= 0.
 	idle time.Duration
-	// keptBy is the ID of a peer, the host:port of a mesh.Seat, or keptByInput. This peer stays while it has a link to
-	// that one, or while stdin is open.
+	// keptBy is the keep-alive condition. It has one of four forms:
+	//
+	//	""           none
+	//	keptByInput  stdin is open
+	//	host:port    there is a link to whichever peer listens at that address (see mesh.Seat)
+	//	a peer ID    there is a link to that peer
+	//
+	// Invariant: keptBy is empty if idle is 0.
 	keptBy string
-	// scaledBy is the ID of the peer of the autoscaler that started this one. While there is no link to it, this peer
-	// stays as long as any peer has work.
+	// scaledBy is empty, or the ID of the peer whose autoscaler started this one.
 	scaledBy string
 }
 
@@ -64,7 +80,7 @@ func (l *leaving) check() error {
 		return nil
 	case l.idle == 0:
 		return usagef("--kept-by needs --idle-timeout: without that a peer stays anyway")
-	case l.keptBy == keptByInput, l.seat() != "":
+	case l.keptBy == keptByInput, l.keptByAddr() != "":
 		return nil
 	}
 	if _, err := p2ppeer.Decode(l.keptBy); err != nil {
@@ -73,12 +89,28 @@ func (l *leaving) check() error {
 	return nil
 }
 
-// seat returns the multiaddr that keptBy stands for, or "" if that is no address.
-func (l *leaving) seat() string {
+// keptByAddr returns keptBy as a multiaddr, or "" if it is not an address.
+func (l *leaving) keptByAddr() string {
 	if addr := hostport.Multiaddr(l.keptBy); member.WithoutID(addr) {
 		return addr
 	}
 	return ""
+}
+
+// keepAlive returns a function that reports whether the condition of --kept-by holds. For an address, it starts a
+// goroutine in dialer, which runs until ctx ends.
+func (l *leaving) keepAlive(ctx context.Context, n *node.Node, in io.Reader, dialer *sync.WaitGroup) func() bool {
+	if l.keptBy == keptByInput {
+		var closed atomic.Bool
+		go endWithInput(in, func() { closed.Store(true) }) // a read of stdin cannot be cancelled
+		return func() bool { return !closed.Load() || hasWriter(in) }
+	}
+	if addr := l.keptByAddr(); addr != "" {
+		seat := n.Seat(addr)
+		dialer.Go(func() { seat.Run(ctx) })
+		return seat.IsLinked
+	}
+	return func() bool { return slices.Contains(n.Linked(), l.keptBy) } // always false if keptBy is empty
 }
 
 // run drains and stops the peer when it has been idle for long enough.
@@ -86,26 +118,15 @@ func (l *leaving) run(ctx context.Context, n *node.Node, in io.Reader, stop func
 	if l.idle == 0 {
 		return
 	}
-	kept := func() bool { return slices.Contains(n.Linked(), l.keptBy) }
-	if l.keptBy == keptByInput {
-		var closed atomic.Bool
-		go endWithInput(in, func() { closed.Store(true) }) // a read of stdin cannot be cancelled
-		kept = func() bool { return !closed.Load() || hasWriter(in) }
-	}
-	if addr := l.seat(); addr != "" {
-		seat := n.Seat(addr)
-		kept = seat.IsLinked
-		var following sync.WaitGroup
-		following.Go(func() { seat.Run(ctx) })
-		defer following.Wait()
-	}
+	var dialer sync.WaitGroup
+	defer dialer.Wait()
+	kept := l.keepAlive(ctx, n, in, &dialer)
 	unattended := l.unattended(ctx, n)
 	if !waitIdle(ctx, l.idle, n.Activity, func() bool { return kept() || unattended() }) {
 		return
 	}
 	log.Info("leaving, because this peer is idle", "for", l.idle)
-	// Nobody is in a hurry, so a task that came at the last moment may take as long as it needs.
-	if err := n.DrainWithin(ctx, untilDone); err != nil {
+	if err := n.DrainWithin(ctx, noDrainTimeout); err != nil {
 		log.Warn("drain", "err", err)
 	}
 	for n.Activity().Awaited { // the peers that could take its files have begun to leave too

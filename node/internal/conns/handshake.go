@@ -17,13 +17,55 @@ import (
 	"github.com/raygo/raygo/node/internal/jobs"
 )
 
-// Bounds on attached programs.
+// This file decides whether a process may connect, and to which job. A connection has one of four origins:
+//
+//	origin                entry point  field set  checked by
+//	the peer's socket     Accept       none       admit: the user, the protocol version and the role
+//	a job's socket        AcceptChild  parent     admitChild: the role and the program's code
+//	another job's proxy   GuestFrom    guest      admitGuest: the user of the actor's job
+//	a worker's own socket EnterWorker  self       nothing here, since the peer has started the worker
+//
+// The first three then pass through serveDriver: greet reads the Hello, admit checks it and finds or creates the job,
+// and enter registers the process and sends the Welcome. Any error before that is sent to the process as a refusal.
+//
+// Invariant: at most one of Proc.parent, Proc.guest and Proc.self is set.
+// Invariant: Proc.joined implies that parent is set, and that the process's job is parent.Job.
+// Invariant: once a process is registered, Proc.job is nil only if it is a command.
+
 const (
+	// helloTimeout is how long a new connection may take to send its Hello.
 	helloTimeout = 10 * time.Second
-	maxConns     = 4096
+	// maxConns is the number of registered processes at which the peer refuses further drivers and commands.
+	maxConns = 4096
 )
 
-// Accept serves a process that connected to the socket, to its end.
+// driverKind is how a process relates to its job, if it has one and is not a worker.
+type driverKind int
+
+const (
+	// mainDriver has created the job, or has attached to it by its ID. The job is told when this driver ends.
+	mainDriver driverKind = iota
+	// scriptDriver is a submitted program, or one of its descendants, that has joined the program's job.
+	scriptDriver
+	// taskDriver was started by a task or an actor, and has joined its job.
+	taskDriver
+	// guestDriver is a proxy through which another job calls an actor of this one.
+	guestDriver
+)
+
+func (p *Proc) driverKind() driverKind {
+	switch {
+	case p.guest != nil:
+		return guestDriver
+	case !p.joined:
+		return mainDriver
+	case p.parent.Script != nil:
+		return scriptDriver
+	}
+	return taskDriver
+}
+
+// Accept serves a process that connected to the peer's socket, until the connection ends.
 func (t *Table) Accept(c *net.UnixConn) {
 	conn := ipc.NewConn(c, 0)
 	if err := closedToWorkers(conn); err != nil {
@@ -34,15 +76,15 @@ func (t *Table) Accept(c *net.UnixConn) {
 	t.Serve(conn)
 }
 
-// turnAway refuses a process whatever its Hello says. It still reads that, or the process could see
-// a broken pipe in place of the reason.
+// turnAway refuses a process regardless of its Hello. It still reads the Hello, because the process could otherwise
+// see a broken pipe instead of the reason.
 func (p *Proc) turnAway(why *model.Failure) {
 	program, _ := p.greet()
 	_ = program.Close()
 	p.hangUp(why)
 }
 
-// closedToWorkers refuses connections from tasks, because the socket grants the rights of the
+// closedToWorkers returns an error for connections from tasks, because the socket grants the rights of the
 // peer's user. It checks at once, before the process ID can be reused.
 func closedToWorkers(c *ipc.Conn) error {
 	pid, _, err := c.PeerCred()
@@ -57,8 +99,7 @@ func closedToWorkers(c *ipc.Conn) error {
 	return err
 }
 
-// Serve speaks the handshake on a connection and serves the process at its other
-// end.
+// Serve performs the handshake on a connection, and serves its process until the connection ends.
 func (t *Table) Serve(c *ipc.Conn) { t.NewProc(c).serveDriver() }
 
 // serveDriver serves any process but a worker, from the handshake to the end of its connection.
@@ -69,7 +110,7 @@ func (p *Proc) serveDriver() {
 	if err == nil {
 		err = p.admit(program)
 	}
-	_ = program.Close() // a job has a descriptor of its own
+	_ = program.Close() // a new job has its own descriptor
 	if err != nil {
 		if !errors.Is(err, io.EOF) {
 			t.Logger.Info("refused a program", "pid", p.pid, "err", err)
@@ -78,14 +119,14 @@ func (p *Proc) serveDriver() {
 		return
 	}
 	p.Serve()
-	if p.job == nil {
+	if p.job == nil { // a command
 		t.Loop.Do(&msg.ProcGone{Proc: p.id})
 		return
 	}
 	t.Loop.Turn(func() {
-		if p.joined {
+		if kind := p.driverKind(); kind == scriptDriver {
 			p.parent.Script.forget(p)
-		} else if p.guest == nil {
+		} else if kind == mainDriver {
 			p.job.DriverEnded(p.goodbye)
 		}
 		t.Loop.Step(&msg.ProcGone{Proc: p.id})
@@ -93,7 +134,7 @@ func (p *Proc) serveDriver() {
 	t.Loop.Turn(func() { p.job.Detach(p) })
 }
 
-// greet reads the Hello. It returns the program that came with it or nil, also with an error.
+// greet reads the Hello. It returns the program's file, if one was sent, even with an error. The caller closes it.
 func (p *Proc) greet() (*os.File, error) {
 	_ = p.conn.SetReadDeadline(time.Now().Add(helloTimeout))
 	defer func() { _ = p.conn.SetReadDeadline(time.Time{}) }()
@@ -109,7 +150,7 @@ func (p *Proc) greet() (*os.File, error) {
 	return program, err
 }
 
-// ParseHello takes the first frame of a connection.
+// ParseHello parses the first frame of a connection.
 func (p *Proc) ParseHello(t ipc.Type, b []byte) (_ *ipc.Hello, err error) {
 	if t != ipc.TypeHello {
 		return nil, fmt.Errorf("%w: the first frame is of type %d, not hello", ipc.ErrFrame, t)
@@ -118,7 +159,7 @@ func (p *Proc) ParseHello(t ipc.Type, b []byte) (_ *ipc.Hello, err error) {
 	return &p.hello, err
 }
 
-// admit checks who has connected, and welcomes a driver or a command.
+// admit authorizes a process whose Hello has been read, finds its job, and calls enter.
 func (p *Proc) admit(program *os.File) error {
 	if p.guest != nil {
 		return p.admitGuest()
@@ -135,7 +176,7 @@ func (p *Proc) admit(program *os.File) error {
 		return model.Fail(model.CodeRefused, "the peer serves user %d, this program runs as user %d", os.Getuid(), uid)
 	}
 	p.pid = pid
-	if p.version != ipc.MaxVersion && p.hello.Attach == "" { // An earlier release may only go on with its stored jobs.
+	if p.version != ipc.MaxVersion && p.hello.Attach == "" { // An earlier release may only resume its stored jobs.
 		return ipc.OtherVersion(p.version, ipc.MaxVersion)
 	}
 	switch p.hello.Role {
@@ -157,7 +198,7 @@ func (p *Proc) admit(program *os.File) error {
 	return model.Fail(model.CodeRefused, "a process of role %q may not connect here", p.hello.Role)
 }
 
-// findJob makes a new job for a driver that runs as the user uid, or finds the one it attaches to.
+// findJob creates a job for a driver that runs as the user uid, or finds the one it attaches to.
 func (p *Proc) findJob(program *os.File, uid int) (*jobs.Job, error) {
 	if p.hello.Attach != "" {
 		return p.table.Detached.JobToAttach(&p.hello)
@@ -180,7 +221,7 @@ func (p *Proc) enter(j *jobs.Job) error {
 	}
 	p.job = j
 	p.register()
-	if p.joined && p.parent.Script == nil {
+	if p.driverKind() == taskDriver {
 		j.Join(p, p.id)
 	} else if j != nil {
 		j.Attach(p, p.id, p.hello.Expire)
@@ -209,10 +250,10 @@ func (p *Proc) register() {
 	t.procs[p.id] = p
 }
 
-// barred returns why no process may attach now, or nil. j is nil for a command. The loop is held.
+// barred returns the reason why the process may not attach now, or nil. j is nil for a command. The loop is held.
 func (p *Proc) barred(j *jobs.Job) *model.Failure {
-	// A drain waits for the parent of a child, and for the task whose call a guest carries.
-	isNewWork := j != nil && !p.joined && p.guest == nil
+	// The other kinds continue work that a drain waits for: their parent, or the task whose call a guest forwards.
+	isNewWork := j != nil && p.driverKind() == mainDriver
 	if p.table.Loop.Stopped() || (p.table.Loop.Draining() && isNewWork) {
 		return model.Fail(model.CodePeerDied, "the peer is stopping or draining, and takes no new programs")
 	}
@@ -222,10 +263,11 @@ func (p *Proc) barred(j *jobs.Job) *model.Failure {
 	return nil
 }
 
-// welcome answers the Hello of a registered process. The loop is held, so that nothing is written
-// before it.
+// welcome sends the Welcome to a registered process, and unregisters it if that fails. The loop is held, so that no
+// other frame is written first.
 func (p *Proc) welcome() error {
 	t := p.table
+	// The capability flags are always true. The older SDKs inside stored jobs still check them.
 	w := &ipc.Welcome{
 		Version: p.version, Proc: p.id, Peer: t.Self.ID, Socket: t.Socket, InlineLimit: model.InlineLimit, FirstSeq: 1,
 		Reads: t.Self.Reads, Actors: true, Checkpoints: true, LongLived: true, Digests: true, MemoNotes: true,

@@ -229,8 +229,8 @@ func (s *Session) HasObjects() bool { return s != nil && len(s.objects) > 0 }
 
 // Unaccounted counts the objects here while there is no owner to say whether they are needed.
 func (s *Session) Unaccounted() int {
-	stays := func(peer string) bool { return s.f.links[peer].stays() }
-	if s.HasNoLog() || s.until.IsZero() || s.f.countLinks(1, stays) == 0 {
+	isStable := func(peer string) bool { return s.f.links[peer].isStable() }
+	if s.HasNoLog() || s.until.IsZero() || s.f.countLinks(1, isStable) == 0 {
 		return 0
 	}
 	return len(s.objects)

@@ -10,31 +10,43 @@ import (
 	"github.com/raygo/raygo/sched/internal/ready"
 )
 
-// A broken machine fails tasks at once, so it always has room, and would use up the retries of a whole batch.
-// Three rules prevent that. For a task, a peer is less tried than another if the task has failed there less often.
+// This file decides where and when a failed task is retried.
 //
-//  1. A retry prefers the least tried peers, unless its inputs would take long to move. It goes to another once
-//     those have had time to bid. That time doubles with each failure at the other peer, so that a task with
-//     many retries does not spin at a broken one.
-//  2. A last attempt waits up to lastAttemptWait for a less tried peer, whatever fills that peer.
-//  3. A peer gets no last attempts of a function while a healthier peer runs that function (health.go).
+// A broken machine fails tasks at once, so it always has a free slot, and would use up the retries of a whole batch.
+// Call a peer less tried than p if the task has failed there fewer times than at p. A retry may go to p unless one
+// of these rules applies, which mayRetryAt checks in this order:
+//
+//  1. Backoff. The task has failed at p, and a less tried peer has not yet had time to bid. That time doubles with
+//     each failure at p, so that a task with many retries does not spin at a broken peer.
+//  2. Locality. The task has not failed at p, but its inputs would take long to move there, and a peer at which it
+//     has failed is healthy. A last attempt is exempt.
+//  3. A last attempt waits up to lastAttemptWait for a less tried peer, even if that peer is busy.
+//  4. A last attempt does not go to p while a healthier peer runs the same function (health.go).
+//
+// Rules 1 and 2 are heuristics, which idle.go overrides. Rules 3 and 4 hold even if p stays idle.
 const (
-	returnDelayMost = time.Second
+	// maxRetryBackoff caps the wait of rule 1.
+	maxRetryBackoff = time.Second
+	// lastAttemptWait is the wait of rule 3.
 	lastAttemptWait = 30 * time.Second
 
-	// maxFailedAt bounds the peers that a task remembers. At further ones it counts no failures.
+	// maxFailedAt bounds len(Failures.At). Failures at further peers are not recorded by peer.
 	maxFailedAt = 16
-	// searchRetries bounds the tasks of a queue that one turn looks at.
-	searchRetries = 16
+	// maxRetrySearch bounds the tasks of each queue that retryFor examines.
+	maxRetrySearch = 16
 )
 
-// retryQueue holds the ready tasks that have failed before. Last attempts may wait long, so they have their own
-// queue, where they do not hide the earlier retries from a bounded search.
+// retryQueue holds the ready tasks of a class that have failed before. Last attempts may wait long, so they have
+// their own queue, where they do not hide the earlier retries from a bounded search.
+//
+// Invariant: every task in it has Failures != nil.
+// Invariant: a task is in last if isLastAttempt holds, and otherwise in earlier. So Failures.Count must not change
+// while the task is queued.
 type retryQueue struct{ last, earlier ready.Queue }
 
 func (q *retryQueue) Len() int { return q.last.Len() + q.earlier.Len() }
 
-// Head returns one of the deepest tasks, or nil.
+// Head returns one of the most deeply nested tasks, or nil.
 func (q *retryQueue) Head() *ready.Ticket {
 	last, earlier := q.last.Head(), q.earlier.Head()
 	if last != nil && earlier != nil && standsBefore(earlier, last) {
@@ -43,7 +55,7 @@ func (q *retryQueue) Head() *ready.Ticket {
 	return cmp.Or(last, earlier)
 }
 
-// retryQueueOf returns the queue for a task that has failed. Its count of failures must not change while it is queued.
+// retryQueueOf returns the queue for a task that has failed.
 func (cl *Class) retryQueueOf(t *ready.Ticket) *ready.Queue {
 	if cl.isLastAttempt(t) {
 		return &cl.retries.last
@@ -58,8 +70,9 @@ func (cl *Class) isLastAttempt(t *ready.Ticket) bool {
 
 func hasFailedAt(t *ready.Ticket, p *peer) bool { return t.Failures != nil && t.Failures.At[p.id] > 0 }
 
-// rememberFailure notes on a task where an attempt has failed, or was killed for memory. The task then goes before
-// those that have not begun. It reports false for a task that is placed as if it were new.
+// rememberFailure records that an attempt has failed at p, or was killed there for memory. The task is then placed
+// before tasks that have not started. It records nothing and reports false if p has gone, or if the task belongs to an
+// actor or runs a submitted program. Such a task is placed as if it were new.
 func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 	if p == nil || cl.opts.Actor != nil || msg.IsScript(&cl.opts) {
 		return false
@@ -75,7 +88,7 @@ func (cl *Class) rememberFailure(t *ready.Ticket, p *peer) bool {
 	return true
 }
 
-// enqueueRetry queues a task that has failed, and gives the other peers time to bid for it.
+// enqueueRetry queues a task that has failed, and sets a timer for the end of each of its backoffs.
 func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	pl := cl.pl
 	cl.retryQueueOf(t).Push(t, false)
@@ -83,31 +96,31 @@ func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	t.Failures.BidTime = min(max(2*pl.answerTime, 2*pl.slowestRTT, answerLeast), answerMost)
 	if cl.Shared() {
 		for _, failures := range slices.Compact(slices.Sorted(maps.Values(t.Failures.At))) {
-			pl.wake(returnDelay(t, failures))
+			pl.wake(retryBackoff(t, failures))
 		}
 	}
 }
 
-// returnDelay is how long a retry waits by rule 1 for a peer at which it has failed so many times.
-func returnDelay(t *ready.Ticket, failures int) time.Duration {
-	const doublingsMost = 16
-	return min(t.Failures.BidTime<<min(failures-1, doublingsMost), returnDelayMost)
+// retryBackoff is how long rule 1 keeps a retry from a peer at which it has failed this many times.
+func retryBackoff(t *ready.Ticket, failures int) time.Duration {
+	const maxDoublings = 16 // keeps the shift from overflowing
+	return min(t.Failures.BidTime<<min(failures-1, maxDoublings), maxRetryBackoff)
 }
 
-// hasPeer reports whether some such peer could run the class, and has not refused it.
-func (cl *Class) hasPeer(such func(*peer) bool) bool {
-	serves := func(p *peer) bool { return such(p) && cl.refusals[p] == nil }
+// hasPeer reports whether any peer that satisfies match could run the class, and has not refused it.
+func (cl *Class) hasPeer(match func(*peer) bool) bool {
+	serves := func(p *peer) bool { return match(p) && cl.refusals[p] == nil }
 	return cl.atHome() && serves(&cl.pl.self) || slices.ContainsFunc(cl.feasible(), serves)
 }
 
 // awaitsBidsOfLessTried reports whether rule 1 keeps a retry from p for now.
 func (cl *Class) awaitsBidsOfLessTried(t *ready.Ticket, p *peer) bool {
 	at := t.Failures.At
-	return hasFailedAt(t, p) && cl.pl.step.Now.Sub(t.Failures.QueuedAt) < returnDelay(t, at[p.id]) &&
+	return hasFailedAt(t, p) && cl.pl.step.Now.Sub(t.Failures.QueuedAt) < retryBackoff(t, at[p.id]) &&
 		cl.hasPeer(func(q *peer) bool { return at[q.id] < at[p.id] })
 }
 
-// staysWithInputs reports whether a retry would take long to bring its inputs to p, while a healthy peer has them.
+// staysWithInputs reports whether rule 2 keeps a retry from p.
 func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 	if !t.Reads || t.Failures.Count == 0 || cl.isLastAttempt(t) || hasFailedAt(t, p) {
 		return false
@@ -116,35 +129,42 @@ func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 		cl.hasPeer(func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.records[q].health() == healthy })
 }
 
-// awaitsLessTried reports whether rule 2 keeps a last attempt from p. A short outage must not fail the task, so the
-// wait for an unreachable peer lasts until that is declared dead, and begins anew when it returns.
+// awaitsLessTried reports whether rule 3 keeps a last attempt from p. A short outage must not fail the task, so the
+// wait for an unreachable peer lasts until it is declared dead, and restarts when it returns.
 func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
-	at := t.Failures.At
-	mayReturn := func(id string) bool { return at[id] < at[p.id] && cl.pl.awaits(id) }
-	return hasFailedAt(t, p) && (slices.ContainsFunc(cl.unreachable, mayReturn) || cl.hasPeer(func(q *peer) bool {
-		wait := lastAttemptWait
+	if !hasFailedAt(t, p) {
+		return false
+	}
+	isLessTried := func(id string) bool { return t.Failures.At[id] < t.Failures.At[p.id] }
+	mayReturn := func(id string) bool { return isLessTried(id) && cl.pl.awaits(id) }
+	if slices.ContainsFunc(cl.unreachable, mayReturn) {
+		return true
+	}
+	return cl.hasPeer(func(q *peer) bool {
+		limit := lastAttemptWait
 		if hasFailedAt(t, q) { // q may itself have been waiting for an untried peer, and needs time to bid after that.
-			wait += idleMost
+			limit += idleMost
 		}
-		return at[q.id] < at[p.id] && min(cl.age(t), cl.pl.step.Now.Sub(q.backAt)) < wait
-	}))
+		waited := min(cl.age(t), cl.pl.step.Now.Sub(q.backAt))
+		return isLessTried(q.id) && waited < limit
+	})
 }
 
-// withholdsLastAttempt reports whether rule 2 or 3 keeps a task from a peer, even if that peer is idle.
+// withholdsLastAttempt reports whether rule 3 or 4 keeps a task from p, even if p is idle.
 func (cl *Class) withholdsLastAttempt(t *ready.Ticket, p *peer) bool {
 	return cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(t, p))
 }
 
-// mayRetryAt reports whether the three rules let a retry go to a peer now.
+// mayRetryAt reports whether all four rules let a retry go to p now.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
 	return !cl.awaitsBidsOfLessTried(t, p) && !cl.staysWithInputs(t, p) && !cl.withholdsLastAttempt(t, p)
 }
 
-// retryFor is the first waiting retry that may go to a peer, or nil.
+// retryFor returns the first queued retry that may go to p, or nil. Last attempts come first.
 func (cl *Class) retryFor(p *peer) *ready.Ticket {
 	for _, q := range [...]*ready.Queue{&cl.retries.last, &cl.retries.earlier} {
 		t := q.Head()
-		for i := 0; t != nil && i < searchRetries; i++ {
+		for i := 0; t != nil && i < maxRetrySearch; i++ {
 			if cl.mayRetryAt(t, p) {
 				return t
 			}
@@ -154,7 +174,8 @@ func (cl *Class) retryFor(p *peer) *ready.Ticket {
 	return nil
 }
 
-// placeRetry gives a retry to a peer with room, or else calls the peers that could take one.
+// placeRetry assigns one retry, and reports whether it did. Of the peers with a free slot, it chooses the one whose
+// retry has the lowest estimated cost. If there is none, it calls for bids.
 func (cl *Class) placeRetry(fits bool) bool {
 	var task *ready.Ticket
 	var chosen *target
@@ -169,14 +190,19 @@ func (cl *Class) placeRetry(fits bool) bool {
 		return cl.give(task, chosen)
 	}
 	cl.pl.withOffers = append(cl.pl.withOffers, cl)
+	cl.callForRetries()
+	return false
+}
+
+// callForRetries calls for bids from the peers that could take a queued retry. A large cluster is asked in batches of
+// askAtMost peers. The batch advances every msg.StandFor, which is when the calls to the previous one expire.
+func (cl *Class) callForRetries() {
 	peers := cl.feasible()
-	// A large cluster is asked a part at a time, and the next part when those calls have run out.
-	first := int(cl.pl.step.Now.UnixNano() / int64(msg.StandFor) % int64(max(len(peers), 1)))
+	batch := int(cl.pl.step.Now.UnixNano() / int64(msg.StandFor) % int64(max(len(peers), 1)))
 	for i := range min(len(peers), askAtMost) {
-		p := peers[(first*askAtMost+i)%len(peers)]
+		p := peers[(batch*askAtMost+i)%len(peers)]
 		if to := cl.targetAt(p); !to.callStands() && cl.retryFor(p) != nil {
 			to.call(&msg.Call{Want: min(cl.Len(), msg.MaxWant), Quiet: true})
 		}
 	}
-	return false
 }
