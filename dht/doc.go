@@ -1,28 +1,26 @@
-// Package dht is the distributed hash table in which a cluster's peers record who holds an object or
-// a program. go-libp2p-kad-dht finds the peers closest to a key, under a prefix of the cluster's own.
-// The provider records travel in raygo's own protocol (see recordsProtocol).
+// Package dht is the distributed hash table in which peers record which of them hold an object or a program. It uses
+// go-libp2p-kad-dht, under a protocol prefix specific to the cluster, to find the peers closest to a key. The
+// provider records use raygo's own protocol (see recordsProtocol).
 //
-// It is the slow path. A peer asks the owner of an object first, and comes here
-// when that hint fails; nothing here is waited for on the way of a task.
+// The DHT is a fallback. A peer first tries the holders that the object's owner lists, and queries the DHT only if
+// they fail. A task's normal path never waits for it.
 //
-//   - [DHT.Provide] and [DHT.Withdraw] return at once. A few workers store the records at the
-//     closest peers in batches, and again before they expire. A peer that is alone holds its
-//     records until another appears.
-//   - [DHT.Providers] answers within about a second with what it has found, even if peers are dead.
-//     Peers that the failure detector calls dead are neither asked nor returned.
+//   - [DHT.Provide] and [DHT.Withdraw] return at once. A few goroutines store the records at the closest peers in
+//     batches, and refresh them before they expire. A peer that is alone keeps its records until another peer
+//     appears.
+//   - [DHT.Providers] returns what it has found after about a second at most, even if peers are dead. Peers that the
+//     failure detector reports dead are neither queried nor returned.
 //   - Records are short-lived, so those of a dead peer expire. A live peer withdraws its own.
 //
-// Every table has a limit: this peer's announcements, its queue, and the records that it keeps for
-// others, in total and per peer. At a limit, a local caller gets [ErrFull] and a remote record is
-// refused. Both are counted.
+// Every table is bounded: this peer's announcements, their queue, and the records that it stores for others, in
+// total and per peer. At a bound, a local caller gets [ErrFull] and a remote record is refused. Both are counted.
 //
-// # The announcer
+// # Announcing
 //
-// raygo announces objects with code of its own, made for peers with few objects that must be found
-// soon. The SweepingProvider of kad-dht does not fit: it cannot withdraw a record, has no
-// bounds, and does not announce again when a small cluster grows. The price is CPU time where a peer
-// keeps thousands of objects for long.
+// The announcer is designed for peers with few objects, which must be found soon. It replaces kad-dht's
+// SweepingProvider, which cannot withdraw a record, is unbounded, and does not announce again when a small cluster
+// grows. In exchange, it uses more CPU time on a peer that keeps thousands of objects for a long time.
 //
-// A large object is announced in the DHT 30 seconds after it got its CID, because that dials about a
-// dozen peers. Of those that fetch a program or a copy, about 32 announce it.
+// An announcement dials about a dozen peers, so a large object is announced only 30 seconds after its content ID is
+// computed. Of the peers that fetch a program or a copy of an object, about 32 announce it.
 package dht

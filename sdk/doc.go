@@ -1,8 +1,7 @@
-// Package raygo runs Go functions as tasks in other processes, on one machine or a cluster. A call
-// returns a [Ref] at once. Pass the ref to other calls, or wait for its value with [Get].
+// Package raygo runs Go functions as tasks in other processes, on one machine or a cluster. A call returns a [Ref]
+// at once. Pass the ref to other calls, or wait for its value with [Get].
 //
-// A program registers functions in package-level variables, hands its main
-// function to Main, and calls:
+// A program registers functions in package-level variables, and passes its main function to Main:
 //
 //	var Square = raygo.Func1(square)
 //
@@ -16,10 +15,9 @@
 //		})
 //	}
 //
-// The process that you start is the driver. [Main] finds a peer and runs the function. It tries the
-// [Address] option, $RAYGO_ADDRESS, an embedded peer (sdk/p2p) and the default socket, and
-// otherwise starts a private peer. The peer starts the same binary as workers. There, Main serves
-// tasks and never returns.
+// The process that you start is the driver. [Main] finds a peer and runs the function. It tries the [Address]
+// option, $RAYGO_ADDRESS, an embedded peer (sdk/p2p) and the default socket, and otherwise starts a private peer.
+// The peer starts the same binary as workers. There, Main serves tasks and never returns.
 //
 // # Where to start
 //
@@ -31,8 +29,8 @@
 //   - Ask for resources and retries with an [Option], such as [NumCPUs] or [MaxRetries].
 //   - With cobra or a configuration file, begin main with [ServeIfWorker].
 //
-// The digit in a name is the number of parameters after the context, from 0 to 5. The names with a 1
-// have the documentation for all six.
+// The digit in a name is the number of parameters after the context, from 0 to 5. Only the variant with a 1 is
+// documented in full.
 //
 // # Values
 //
@@ -40,14 +38,13 @@
 // arrives whole, or the call fails with the name of the field. Use [RegisterType] for a type inside an interface,
 // [RegisterCodec] for one that cannot be sent as it is, and the tag cbor:"-" to leave a field out.
 //
-// What you receive is your own copy, to change and to keep. But a task must clone a slice of 64 MiB or more
-// to keep it after it returns. A [View] reads a large slice without a copy.
+// A value that you receive is a copy, which you may modify and keep. However, a task must clone a slice of 64 MiB or
+// more to keep it after it returns. A [View] reads a large slice without a copy.
 //
 // # Refs
 //
-// A Ref is a small comparable value. Its object lives while a copy of the ref is reachable, or
-// while an unfinished task or another object needs it. The garbage collector notices dropped refs;
-// Release frees them at once.
+// A Ref is a small comparable value. Its object lives while a copy of the ref is reachable, or while an unfinished
+// task or another object needs it. The garbage collector notices dropped refs; Release frees them at once.
 //
 // # Common mistakes
 //
@@ -59,15 +56,14 @@
 //   - A goroutine that outlives its task keeps running during the worker's next tasks.
 //   - Package variables are not shared: each worker has its own.
 //
-// # How calls travel
+// # How calls are sent
 //
-// The caller makes a task's ID itself, so Remote needs no answer from the peer. A call after a
-// pause is sent at once; a burst is batched into few writes. A large argument is put into the
-// object store and travels as a ref. Items of a stream are copied out, so a stream of any length
-// passes through a small store.
+// The caller generates each task's ID, so Remote does not wait for the peer. A call after a pause is sent at once; a
+// burst is batched into few writes. A large argument is put into the object store and passed by ref. Items of a
+// stream are copied out, so a stream of any length passes through a small store.
 //
-// After a lost connection the session attaches again, but does not repeat calls: only the program
-// knows whether they may run twice. A detached job is sent again the calls that it never got.
+// After a lost connection the session reconnects, but does not resend calls: only the program knows whether they may
+// run twice. For a detached job, it resends the calls that the job never received.
 package raygo
 
 //go:generate go run ./internal/gen -o tasks_gen.go

@@ -1,4 +1,4 @@
-// Package atomicfile owns the replacing of a file in one step, and making files survive a loss of power.
+// Package atomicfile replaces files atomically, and syncs them so that they survive a power failure.
 package atomicfile
 
 import (

@@ -1,5 +1,5 @@
-// Package backoff computes pauses that double up to a limit. It is only arithmetic: the caller has
-// the clock and adds any jitter, so the core can use it too.
+// Package backoff computes capped exponential backoff. It is only arithmetic: the caller reads the clock and adds
+// any jitter, so the core can use it too.
 package backoff
 
 import "time"

@@ -1,5 +1,5 @@
-// Package beat owns the timing of periodic checks. All tickers of a process fire at common moments,
-// so an idle process wakes once for all of them.
+// Package beat provides aligned tickers for periodic checks. All tickers of a process fire at the same instants, so
+// an idle process wakes once for all of them.
 package beat
 
 import (

@@ -1,5 +1,5 @@
-// Package dashboard owns the page that shows a cluster in a browser: its files and its queries. The
-// data comes from a Source. The caller checks who may look.
+// Package dashboard serves the web dashboard of a cluster: its static files and its queries. The data comes from a
+// Source. The caller is responsible for authentication.
 package dashboard
 
 import (

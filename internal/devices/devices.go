@@ -1,5 +1,5 @@
-// Package devices has the table of accelerators: the resource by which tasks ask for each kind, and the variables by
-// which its vendor limits a process to some of them.
+// Package devices lists the kinds of accelerator. Each has a resource name by which tasks request it, and the
+// vendor's environment variables that restrict a process to particular devices.
 package devices
 
 import (

@@ -1,8 +1,8 @@
-// Package disk is what all writers of a peer's data directory share.
+// Package disk handles write failures and damaged files for all writers of a peer's data directory.
 //
-// A write that has failed is not done, and removes nothing. Its writer tells the [Monitor], and it is
-// repeated until it works. Meanwhile raygo status and the programs say what is missing. A damaged file is
-// set aside, and only a person removes it.
+// A failed write is never acknowledged, and removes nothing. The writer reports it to the [Monitor], and it is
+// retried until it succeeds. Meanwhile raygo status and the programs report what is not yet stored. A damaged file
+// is set aside, and only an operator removes it.
 package disk
 
 import (

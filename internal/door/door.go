@@ -1,11 +1,11 @@
-// Package door owns the admission of connections that have not yet shown who they are. Their number
-// is bounded, another machine may hold a quarter of them, and the oldest is closed when a new one
-// needs its place. So nobody can lock others out by holding silent connections.
+// Package door limits connections that have not yet authenticated. Their number is bounded, one remote machine may
+// hold at most a quarter of them, and the oldest is closed to make room for a new one. So nobody can lock others out
+// by holding idle connections.
 //
-// A [Port] is an HTTP port behind such a door. Other users and web pages can reach it, so it needs
-// a token and a Host header that names this machine. Browsers carry the token in the path, because
-// they would send a cookie to every port of the machine. Every user can read a browser's command
-// line, so that gets a one-time pass which only this user's processes can redeem.
+// A [Port] is an HTTP port with this limit. Other users and web pages can reach it, so it requires a token and a
+// Host header that names this machine. Browsers send the token in the URL path, because they would send a cookie to
+// every port of the machine. Every user can read a browser's command line, so a browser is started with a one-time
+// pass, which only this user's processes can redeem.
 package door
 
 import (

@@ -1,8 +1,8 @@
-// Package draining tells a worker whether its peer drains. Slurm and systemd send SIGTERM to all of a
-// peer's processes at once. That signal is meant for the peer, and workers must outlive it.
+// Package draining tells a worker whether its peer is draining. Slurm and systemd send SIGTERM to all of a peer's
+// processes at once. That signal is meant for the peer, and workers must survive it.
 //
-// The peer makes a file to say so. Unlike a frame, a file can be looked at by a signal handler that has
-// interrupted the reader of the connection, and workers of earlier releases do not notice it.
+// The peer signals a drain by creating a file. Unlike a frame, a file can be checked by a signal handler that has
+// interrupted the reader of the connection, and workers of earlier releases ignore it.
 package draining
 
 import (

@@ -1,23 +1,21 @@
-// Package format owns the line with which a stored file names its kind and version, such as
-// "raygo certificate 2". A file without that line is of version 1.
+// Package format reads and writes the header line that gives a stored file's kind and version, such as "raygo
+// certificate 2". A file without that line is of version 1.
 //
-// What users have stored with any release must open whole, unchanged or by a tested migration. Only
-// cached results may be computed again.
+// Data that users have stored with any release must open without loss, either directly or through a tested
+// migration. Only cached results may be computed again.
 //
 // # Changing a format
 //
-//   - A field of a CBOR record: add it under a new key. Never reuse a key. Some types of the protocols
-//     are stored too: wire.JobInfo, msg.Charter and ipc.JobRow.
+//   - A field of a CBOR record: add it under a new key. Never reuse a key. Some types of the protocols are stored
+//     too: wire.JobInfo, msg.Charter and ipc.JobRow.
 //   - A job's log is positional. Only append fields and kinds of entries: the lines that
 //     sched/internal/job/testdata/layout.txt has must not change.
-//   - What an existing entry of a job's log does: raise job.Rules, and keep the old rules for old
-//     jobs.
-//   - An event or a field of one: raise transcript.Version, once in a release, and keep reading what
-//     is removed.
+//   - What an existing entry of a job's log does: raise job.Rules, and keep the old rules for old jobs.
+//   - An event or a field of one: raise transcript.Version, once in a release, and keep reading what is removed.
 //   - Any other file: raise its version, and keep reading the old one.
 //
-// A stored job contains its SDK, which reads that job's values and checkpoints. So a peer keeps its
-// side of internal/ipc for every release, and the start file and variables that it gives to Python workers.
+// A stored job contains its SDK, which reads that job's values and checkpoints. So a peer keeps its side of
+// internal/ipc for every release, and the start file and variables that it gives to Python workers.
 //
 // internal/rigs/compat opens the data directories of every release.
 package format

@@ -1,4 +1,4 @@
-// Package hostnames adds the names of machines to the peer IDs in text for people.
+// Package hostnames adds host names to the peer IDs in human-readable text.
 package hostnames
 
 import (

@@ -1,4 +1,4 @@
-// Package hostport turns addresses as people write them into multiaddrs.
+// Package hostport converts addresses such as host:port to multiaddrs.
 package hostport
 
 import (

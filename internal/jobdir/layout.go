@@ -1,13 +1,14 @@
-// Package jobdir has the directories in which jobs run, and what stays of them afterwards.
+// Package jobdir manages the directories in which jobs run, and the files that remain there afterwards.
 //
-// A job has one directory at each peer that runs its code. Nothing that it writes there is moved or deleted
-// before the directory expires, except in its TMPDIR. A directory with its record is a folder, and folders stand
-// on a shelf. The package knows no network: peers and the raygo command reach a folder through a Source.
+// A job has one directory at each peer that runs its code. Nothing that it writes there is moved or deleted before
+// the directory expires, except in its TMPDIR. A folder is such a directory together with its metadata record, and a
+// shelf is the set of folders on one disk. The package does no networking: peers and the raygo command reach a
+// folder through a Source.
 //
 //	layout.go, stamps.go   which files of a directory are the user's
 //	walk.go                finding those, and clearing the others away
 //	folder.go, shelf.go    folders on a disk, and their expiry
-//	durable.go             what a loss of power leaves of a folder
+//	durable.go             what survives a power failure
 //	serve.go, pack.go      a folder as a Source, also one of release 0.3.0
 //	copy.go                copying files from a Source
 //	view.go                the files of all folders of a job, as one tree
@@ -15,10 +16,11 @@
 //
 // # Where folders are
 //
-// They are in files in the peer's data directory, or in DIR/raygo-pUID with --files-dir DIR. Private
-// peers, and those of ray start and raygo up, use kept in the user's data directory. If that is on a
-// shared home, or the user has moved $TMPDIR to another disk, jobs run in $TMPDIR/raygo-pUID. A job with
-// a user of its own runs in $TMPDIR/raygo-job-*. Both get a copy in the lasting place when they end.
+// Folders are in the subdirectory "files" of the peer's data directory, or in DIR/raygo-pUID with --files-dir DIR.
+// Private peers, and those of ray start and raygo up, use the subdirectory "kept" of the user's data directory. If
+// that is on a shared home, or the user has moved $TMPDIR to another disk, jobs run in $TMPDIR/raygo-pUID. A job
+// with a user of its own runs in $TMPDIR/raygo-job-*. In both cases, the folder is copied to the permanent location
+// when the job ends.
 package jobdir
 
 import (

@@ -1,5 +1,5 @@
-// Package lockdir owns temporary directories that do not pile up when their process is killed. A
-// lock shows that a directory is in use, and the next process removes those without one.
+// Package lockdir creates temporary directories that do not accumulate when their process is killed. A lock shows
+// that a directory is in use, and the next process removes those without one.
 package lockdir
 
 import (

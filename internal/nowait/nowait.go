@@ -1,13 +1,13 @@
-// Package nowait owns cheap reads and writes of sockets: raw system calls that bypass Go's
-// scheduler, and writes that take what fits without waiting.
+// Package nowait provides low-overhead socket I/O: raw system calls that bypass Go's scheduler, and writes that take
+// what fits without waiting.
 //
-// Go tells its scheduler about each system call, in case it blocks. The first call after a sleep
-// also wakes the runtime's monitor thread on another CPU. For small messages that costs more than
-// the call itself. Go's sockets never block in a call, because the network poller does the waiting.
-// So small reads and writes can skip the scheduler.
+// Go tells its scheduler about each system call, in case it blocks. The first call after a sleep also wakes the
+// runtime's monitor thread on another CPU. For small messages that costs more than the call itself. Go's sockets
+// never block in a call, because the network poller does the waiting. So small reads and writes can skip the
+// scheduler.
 //
-// The monitor thread is still needed: it preempts goroutines after 10 ms, and polls the network
-// when all CPUs are busy. Type monitor makes sure that it wakes up.
+// The monitor thread is still needed: it preempts goroutines after 10 ms, and polls the network when all CPUs are
+// busy. Type monitor makes sure that it wakes up.
 package nowait
 
 import (

@@ -1,4 +1,4 @@
-// Package plaintext keeps a user's text, such as a task's name, from steering a terminal.
+// Package plaintext keeps user-supplied text, such as a task's name, from sending control sequences to a terminal.
 package plaintext
 
 import (

@@ -1,5 +1,5 @@
-// Package raytoken knows where Ray's token is kept, so that peers can keep it from tasks and from other members. A
-// cluster's key may be derived from it: see member.DeriveAuthority.
+// Package raytoken locates Ray's authentication token, so that peers can hide it from tasks and from other members.
+// A cluster's key may be derived from it: see member.DeriveAuthority.
 package raytoken
 
 import (

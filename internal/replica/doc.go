@@ -1,40 +1,36 @@
-// Package replica keeps the log of a detached job at three peers, so that the job outlives any one
-// of them. Consensus is etcd's raft library. This package drives it, and does not know what the
-// entries mean.
+// Package replica replicates a log to three peers, so that it survives the loss of any one. It serves the logs of
+// jobs and of the name registry. It drives etcd's raft library, and does not interpret the entries. Like the rest of
+// the core, it has no clock, goroutines or I/O.
 //
-// # The owner and its followers
+// # Leader and followers
 //
-// The leader of a [Log] owns the job. It applies entries to its own state at once and appends them
-// to [Log.Batch]. It passes whatever a program would see through [Log.Hold], which waits until a
-// majority has stored every entry so far. So nothing that somebody saw is ever taken back.
-// Followers apply committed entries only. An owner that loses the lead throws its state away and
-// makes it again from the committed log.
+// The leader of a job's [Log] is the job's owner. It applies entries to its own state at once, and appends them to
+// [Log.Batch]. It passes everything that a program could observe through [Log.Hold], which delays it until a
+// majority has stored all entries so far. So nothing that was observed is ever rolled back. Followers apply only
+// committed entries. A deposed leader discards its state, and rebuilds it from the committed log.
 //
 // # No heartbeats
 //
-// Peers already watch their links, so a log at rest sends nothing and sets no timer. A follower
-// stands for election when its leader is declared dead, or suspect if the host is [Impatient]. It
-// ignores candidates while it has a link to its leader. Raft draws election timeouts from a source
-// that no seed controls. We never tick a follower, so they have no effect, and the same calls always
-// give the same results.
+// Peers already monitor their links, so an idle log sends no messages and sets no timer. A follower starts an
+// election when its leader is declared dead, or as soon as it is suspect if the host is [Impatient]. A follower
+// ignores candidates while it has a link to its leader. The raft library draws election timeouts from an unseeded
+// source. Followers are never ticked, so these timeouts have no effect, and the package is deterministic.
 //
-// # Members
+// # Membership
 //
-// A log starts with its owner alone. The leader adds peers as learners, sends them a snapshot, and
-// makes them voters when they have it. It removes members that die or leave. Each member has a
-// number that is never used again, so a peer that lost its disk cannot vote twice.
+// A log starts with its leader as the only member. The leader adds peers as learners, sends them a snapshot, and
+// then promotes them to voters. It removes members that die or leave. Member IDs are never reused, so a peer that
+// lost its disk cannot vote twice.
 //
-// Two voters have no majority without each other. There the leader goes on alone when its follower
-// is unreachable. The follower does only when the leader's copy is lost for good, and only if their
-// logs have agreed since they were last apart. Otherwise it waits, and keeps its copy.
+// With two voters, a majority needs both. In that case the leader continues alone if its follower is unreachable.
+// The follower continues alone only if the leader's copy is permanently lost, and their logs have agreed since they
+// were last apart. Otherwise it waits, and keeps its copy.
 //
-// A member that may have lost writes with its machine does not vote as if it had them (lostwrites.go).
+// A member that may have lost unsynced writes in a crash does not vote as if it had them (lostwrites.go).
 //
-// # Saying things again
+// # Resending
 //
-// Other peers number what they tell the owner and keep it in an [Outbox]. The log records how far
-// each sender has been heard, in the same batch as the entries that its messages caused. A new
-// owner reads that [AppliedSeq], and the sender repeats the rest.
-//
-// Like the rest of the core, the package has no clock, goroutine or I/O.
+// Other peers number their messages to the owner, and keep them in an [Outbox]. The log records each sender's last
+// applied number, in the same batch as the entries that its messages caused. A new owner reads that [AppliedSeq],
+// and the sender resends all later messages.
 package replica

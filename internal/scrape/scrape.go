@@ -1,5 +1,5 @@
-// Package scrape owns metrics that are read when Prometheus asks, so that counting costs the path
-// of a task nothing.
+// Package scrape defines metrics that are read only when Prometheus scrapes them, so that they add no overhead to a
+// task.
 package scrape
 
 import (

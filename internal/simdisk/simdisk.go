@@ -1,5 +1,5 @@
-// Package simdisk is a disk for tests: it fills up, hangs, and loses unsynced writes with its power. The files
-// are real. Only their contents are at risk, not their names.
+// Package simdisk simulates disk faults for tests: a full disk, a hang, and the loss of unsynced writes in a power
+// failure. The files are real. Only their contents are at risk, not their names.
 package simdisk
 
 import (

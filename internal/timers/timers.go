@@ -1,5 +1,5 @@
-// Package timers owns the heap in which a part of the core keeps what it has to look at later.
-// Timers are not cancelled: whoever handles one checks that it still matters.
+// Package timers implements the heap of deadlines that the packages of the scheduler's core use. Timers are not
+// cancelled: the handler of a timer checks whether it is still relevant.
 package timers
 
 import "time"

@@ -1,5 +1,5 @@
-// Package lint has the static checks that `raygo vet` runs. They find code that compiles, but loses
-// parallelism or data.
+// Package lint implements the static checks of 'raygo vet'. They find code that compiles, but loses parallelism or
+// data.
 package lint
 
 import (

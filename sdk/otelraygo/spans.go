@@ -2,11 +2,11 @@
 //
 //	raygo.Main(run, otelraygo.Spans())
 //
-// A task becomes a child of the span in its call's context, wherever it runs. Spans started from
-// the task's context become children of the task.
+// A task becomes a child of the span in its call's context, wherever it runs. Spans started from the task's context
+// become children of the task.
 //
-// Peers export the spans of tasks, if they have $OTEL_EXPORTER_OTLP_ENDPOINT. This package exports
-// no spans, and links only OpenTelemetry's API.
+// Peers export the spans of tasks, if $OTEL_EXPORTER_OTLP_ENDPOINT is set for them. This package exports no spans,
+// and links only OpenTelemetry's API.
 package otelraygo
 
 import (

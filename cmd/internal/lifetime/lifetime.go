@@ -1,4 +1,4 @@
-// Package lifetime owns the flag for how long a certificate, token or invite lasts: a Go duration, or days.
+// Package lifetime parses the flag for how long a certificate, token or invite lasts: a Go duration, or days.
 package lifetime
 
 import (

@@ -1,5 +1,6 @@
-// Package access says who may use a job, and under which user the names of its actors are kept. Package member proves
-// the identities. This one imports no networking code, so that records and messages can name a Caller without it.
+// Package access decides who may use a job, and under which user the names of its actors are registered. Package
+// member authenticates the identities. This package imports no networking code, so that records and messages can
+// contain a Caller without depending on that code.
 package access
 
 import "strings"

@@ -1,11 +1,11 @@
-// Package host owns the libp2p host of a peer: its transports, limits, timeouts and services.
+// Package host configures a peer's libp2p host: its transports, limits, timeouts and services.
 //
-// Libp2p's defaults are made for strangers on the internet. They are too tight for a cluster, where
-// many members may share a machine or an address. limits.go raises the limits. This file sets
-// the timeouts and turns off services that a private network does not need.
+// Libp2p's defaults are designed for untrusted peers on the internet. They are too tight for a cluster, where many
+// members may share a machine or an address. limits.go raises the limits. This file sets the timeouts and turns off
+// services that a private network does not need.
 //
-// A host that cannot dial a peer goes through a member that is connected to both (connect.go, paths.go, relay.go), and
-// then tries for a direct connection (direct.go, punch.go).
+// A host that cannot dial a peer relays through a member that is connected to both (connect.go, paths.go, relay.go),
+// and then attempts a direct connection (direct.go, punch.go).
 package host
 
 import (

@@ -1,16 +1,14 @@
-// Package wire owns the bytes of what peers say to each other on their task and
-// control streams.
+// Package wire encodes the messages that peers exchange on their task and control streams.
 //
-// A frame of these streams is a head of two bytes, the version and the kind, and a body. Bodies are
-// core-deterministic CBOR with integer keys, except for Gossip, whose body is the gossip package's
-// own, and Part. Peers link only if they have the same Version, so a release that changes what peers
-// say, or rely on, raises it. A kind or a key that a peer does not know is skipped. Some of these
-// types are also stored, such as JobInfo in a job's log: never give one of their keys a new meaning.
+// A frame of these streams is a two-byte header, the version and the kind, and a body. Bodies are core-deterministic
+// CBOR with integer keys, except for Gossip, whose body is the gossip package's own, and Part. Peers link only if
+// they have the same Version, so a release that changes the messages, or their meaning, must increment it. A kind or
+// a key that a peer does not know is skipped. Some of these types are also stored, such as JobInfo in a job's log:
+// never give one of their keys a new meaning.
 //
-// A frame has at most MaxFrame bytes. Batches that are longer are sent as several
-// messages of their kind. A single message that is longer is cut into frames of
-// the kind Part, one after the other on the same stream, up to MaxMessage. A message that lists the
-// arguments of a task may have MaxLongMessage bytes.
+// A frame has at most MaxFrame bytes. Batches that are longer are sent as several messages of their kind. A single
+// message that is longer is split into frames of the kind Part, one after the other on the same stream, up to
+// MaxMessage. A message that lists the arguments of a task may have MaxLongMessage bytes.
 package wire
 
 import (

@@ -1,26 +1,27 @@
-// Package launch owns worker processes. It starts them, isolates them as far as the machine allows,
-// and ends them. No worker outlives its peer, even after kill -9.
+// Package launch starts worker processes, isolates them as far as the machine allows, and stops them. No worker
+// outlives its peer, even after kill -9.
 //
 // # A worker
 //
-// A worker runs the driver's own binary. The peer keeps that file open, so it still works after go
-// run has deleted it or a build has replaced it. The worker gets one end of a socket pair, the
-// driver's arguments and environment, and its job's temporary directory. variables.go says what it
-// gets of the peer's environment, which may hold keys.
+// A worker runs the driver's own binary. The peer keeps that file open, so it still works after go run has deleted
+// it or a build has replaced it. The worker gets one end of a socket pair, the driver's arguments and environment,
+// and its job's temporary directory. The peer's own environment may hold secrets, so variables.go selects the
+// variables that a worker inherits from it.
 //
-// A worker serves one job. Sharing would save a start of some milliseconds, but the next job could
-// see the last one's arena and package variables.
+// A worker serves one job. Reusing it would save a few milliseconds of startup, but the next job could see the
+// previous job's arena and package variables.
 //
-// A program may be able to serve as a fork server (Spec.Forks). Its second worker with the same
-// command and environment, and all later ones, are then forked from one: see forkserver.go.
-// So is the first, if the fork server is to import packages.
+// If a program can act as a fork server (Spec.Forks), the second and all later workers with the same command and
+// environment are forked from that server (forkserver.go). The first worker is forked too if the server preloads
+// packages.
 //
 // # Isolation
 //
-// The workers of a job live in a cell (package cell): a sandbox with a supervising process, which starts with
-// the first of them and ends with the job. A job's cell and its directory together are its sandbox. Namespaces,
-// Landlock and control groups are each missing somewhere: in containers, on old kernels, without root. So [New]
-// tries what works, and reports it as a [Tier]. Peers advertise their tier, and owners can demand one. That tier
-// is for other members' jobs. A job of the peer's own user keeps that user, so it may get a weaker one. In the
-// weakest a cell hides nothing, but still cleans up.
+// The workers of a job run under a cell (package cell): a supervising process that starts with the first worker and
+// ends with the job. The cell and the job's directory together form the job's sandbox.
+//
+// Namespaces, Landlock and cgroups may each be unavailable: in containers, on old kernels, or without root. So [New]
+// probes what works, and reports the result as a [Tier]. Peers advertise their tier, and owners can require one. The
+// advertised tier applies to the jobs of other members. A job of the peer's own user runs as that user, so it may
+// get a weaker tier. In the weakest tier a cell hides nothing, but still cleans up.
 package launch

@@ -1,4 +1,3 @@
-// Package machine owns what a peer knows of the machine it runs on: processors,
-// memory, GPUs and disks, as far as its control group lets it use them, and the
-// doctor's list of what is there and what is missing.
+// Package machine detects the processors, memory, GPUs and disks that a peer can use, within the limits of its
+// cgroup. It also runs the checks of 'raygo-peer doctor'.
 package machine

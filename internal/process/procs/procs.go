@@ -1,10 +1,9 @@
-// Package procs owns how many CPUs a peer's process runs its own goroutines on:
-// one as long as that is enough, all of them when it is not.
+// Package procs adjusts a peer's GOMAXPROCS: one CPU for as long as that is enough, and otherwise all of them.
 //
-// A single call passes through a peer as a chain of goroutines that wake each other. With several
-// CPUs, most of these wake-ups also wake a thread on another CPU, which finds nothing to do. That
-// takes longer than the work itself: on one CPU, such a call takes a quarter to a third less time.
-// Tasks are not affected, because they run in their own processes.
+// A single call passes through a peer as a chain of goroutines that wake each other. With several CPUs, most of
+// these wake-ups also wake a thread on another CPU, which finds nothing to do. That takes longer than the work
+// itself: on one CPU, such a call takes a quarter to a third less time. Tasks are not affected, because they run in
+// their own processes.
 package procs
 
 import (

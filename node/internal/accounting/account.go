@@ -1,9 +1,10 @@
-// Package accounting works out where a job's time goes, what it has used, and why it waits.
+// Package accounting computes where a job's time goes, which resources it has used, and why it waits.
 //
-// Every peer samples what each job does there, and adds that to the job's [Account]. So a task pays nothing for it.
-// The job's owner collects the accounts of the other peers in its [Ledger]. An account is cumulative, so a lost answer
-// or a new owner loses nothing. breakdown.go joins the accounts, advice.go names the cause, and waits.go explains a job
-// that stands still. This package does no I/O: package inspect takes the samples and asks the peers.
+// Every peer samples each job's local activity, and adds the samples to the job's [Account], so tasks pay no
+// overhead. The job's owner collects the other peers' accounts in its [Ledger]. An account is cumulative, so a lost
+// answer or a change of owner loses nothing. breakdown.go merges the accounts, advice.go identifies the bottleneck,
+// and waits.go explains a stalled job. This package does no I/O: package inspect takes the samples and queries the
+// peers.
 package accounting
 
 import (

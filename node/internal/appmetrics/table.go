@@ -1,7 +1,7 @@
-// Package appmetrics keeps the metrics that programs record, for the peer's Prometheus endpoint.
+// Package appmetrics stores the metrics that programs record, for the peer's Prometheus endpoint.
 //
-// A process repeats its series while it lives, so those that nobody has repeated are forgotten. One
-// inconsistent series would fail the whole scrape, so each is checked when it arrives.
+// A live process resends its series periodically, and a series that is not resent expires. One inconsistent series
+// would fail the whole scrape, so each is validated when it arrives.
 package appmetrics
 
 import (

@@ -1,25 +1,26 @@
-// Package conns serves the processes that are connected to a peer: drivers, workers and commands. Their
-// frames (package ipc) become events for the core, and the core's answers become frames.
+// Package conns serves the processes that are connected to a peer: drivers, workers and commands. It turns their
+// frames (package ipc) into events for the core, and the core's answers into frames.
 //
-//	handshake.go          who may connect, and to which job
+//	handshake.go          which processes may connect, and to which job
 //	proc.go, batch.go     reading a connection
-//	decode.go             what each frame means
-//	alloc.go              room in shared memory
-//	equal.go              equal arguments become one object
+//	decode.go             decoding each type of frame
+//	alloc.go              allocating shared memory
+//	equal.go              deduplicating equal arguments
 //	notify.go, driver.go  results and output for a process
-//	questions.go          queries, and their answers
+//	questions.go          queries and their answers
 //	names.go, proxies.go  names and actors of other jobs
-//	script.go             the processes of a submitted program
-//	backlog.go            when a process is not read
+//	children.go           processes that a task or a submitted program has started
+//	backlog.go            when the peer stops reading from a process
 //
-// A class is a remote function together with its options, which a process defines once and then names by a
-// number. A job's owner is the peer that schedules it. A script is the program of a submitted job, and a proxy
-// is a local stand-in for an actor of another job (package gateway). "The loop is held" means that the caller
-// holds the peer's one mutex (package loop).
+// A class is a remote function together with its options. A process defines it once, and then refers to it by
+// number. A job's owner is the peer that schedules it. A script is the program of a submitted job, and a proxy is a
+// local stand-in for an actor of another job (package gateway). "The loop is held" means that the caller holds the
+// peer's mutex (package loop).
 //
-// A program that does not read fills only its own bounded buffer. Further notices are kept as small
-// marks and sent when it reads again, so nobody else waits. A job with too many unfinished calls is
-// told to stop. A driver that ignores this is not read. A worker always is, because its results free room.
+// A process that stops reading fills only its own bounded buffer, and blocks no other process. Further notifications
+// are recorded compactly, and sent when it reads again. A job with too many unfinished calls is told to stop
+// submitting, and the peer stops reading from a driver that ignores this. It always reads from workers, because
+// their results free capacity.
 package conns
 
 import (

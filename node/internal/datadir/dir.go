@@ -1,31 +1,30 @@
-// Package datadir has the directories of a peer and of its user: the data directory and its lock, the
-// temporary ones of private peers, and the list of paths that the user's peers hide from their tasks.
+// Package datadir manages the directories of a peer and of its user: the data directory and its lock, the temporary
+// directories of private peers, and the list of paths that the user's peers hide from their tasks.
 //
 // # Shared homes
 //
-//   - If ~/.local/share/raygo itself has a peer's key, it stays with the host that its file host
-//     names.
-//   - On a local disk that only one host has used, a host that was renamed keeps its identity. So does
-//     a new container with the old one's volume.
+//   - If ~/.local/share/raygo itself contains a peer's key, that key stays with the host named in the file "host"
+//     there.
+//   - On a local disk that only one host has used, a host that was renamed keeps its identity. So does a new
+//     container with the old one's volume.
 //
-// Sharing works also where locks are local to a host or absent (NFS's nolock, Lustre's localflock and
-// noflock). Without locks, the temporary files of a peer that was killed stay. NFS, Lustre, GPFS,
-// BeeGFS, CephFS, SMB and all FUSE mounts are among those that count as network file systems. Of
-// these, only FUSE mounts are tested.
+// Sharing a home directory also works where locks are local to a host or absent (NFS's nolock, Lustre's localflock
+// and noflock). Without locks, the temporary files of a peer that was killed are not removed. NFS, Lustre, GPFS,
+// BeeGFS, CephFS, SMB and all FUSE mounts are among those that count as network file systems. Of these, only FUSE
+// mounts are tested.
 //
 // # What is hidden
 //
-//   - A peer hides its own data directory, socket, spill files and cluster key. It also hides its
-//     user's default directories, and makes them first if they are missing: ~/.local/share/raygo,
-//     ~/.local/share/raygo-client, the directory of the default socket, and $TMPDIR/raygo-pUID, which
-//     holds private peers, bridges and the files of raygo run, replay, demo and bench. It finds them
-//     by its own $HOME, $XDG_DATA_HOME, $XDG_RUNTIME_DIR and $TMPDIR.
-//   - A peer also hides the files of its user's other peers. Each peer notes its paths in
-//     ~/.local/share/raygo/hidden.json when it starts, and each job begins with the paths that are
-//     noted then. A note outlives its peer. It lapses when its path is gone, or when a data directory
-//     no longer has keys/peer.key. The file holds 256 paths. A peer that cannot add its own says so in
-//     its log. If you close a directory above a noted path with chmod, jobs fail to start until you
-//     open it again.
+//   - A peer hides its own data directory, socket, spill files and cluster key. It also hides its user's default
+//     directories, and creates them first if they are missing: ~/.local/share/raygo, ~/.local/share/raygo-client,
+//     the directory of the default socket, and $TMPDIR/raygo-pUID, which holds private peers, bridges and the files
+//     of raygo run, replay, demo and bench. It finds them by its own $HOME, $XDG_DATA_HOME, $XDG_RUNTIME_DIR and
+//     $TMPDIR.
+//   - A peer also hides the files of its user's other peers. Each peer records its paths in
+//     ~/.local/share/raygo/hidden.json when it starts, and each job begins with the paths that are recorded at that
+//     time. An entry outlives its peer. It expires when its path is gone, or when a data directory no longer has
+//     keys/peer.key. The file holds 256 paths. A peer that cannot add its own logs a warning. If chmod makes a
+//     directory above a recorded path inaccessible, jobs fail to start until access is restored.
 package datadir
 
 import (

@@ -1,10 +1,9 @@
-// Package detached looks after the jobs that outlive their driver and their owner. It finds them for programs
-// that attach, tells a driver when it may leave, and hands them over when this peer leaves.
+// Package detached manages jobs that outlive their driver and their owner. It locates them for programs that attach,
+// tells a driver when it is safe to exit, and hands the jobs over when this peer leaves.
 //
-// A job's state is a log that is replicated by Raft. The peer that leads is the job's owner, and the
-// others with a copy are its followers. To "show" a job to a peer is for the owner to open the job there,
-// so that a program at that peer can use it. "The loop is held" means that the caller holds the lock of
-// the peer's event loop (package loop).
+// A job's state is a log that Raft replicates. The leader is the job's owner, and the other peers with a replica are
+// its followers. The owner "shows" a job to a peer by opening the job there, so that a program at that peer can use
+// it. "The loop is held" means that the caller holds the peer's mutex (package loop).
 package detached
 
 import (

@@ -1,4 +1,4 @@
-// Package eviction chooses which job gives way when the output or the history of all jobs has reached its limit.
+// Package eviction chooses the job whose output or history is evicted when the total for all jobs reaches its limit.
 package eviction
 
 import (

@@ -1,10 +1,10 @@
-// Package fetch owns getting stored objects into this peer's memory: a task's arguments, a value
-// that a program asked for, a copy that the owner wants here. It reads them back from disk or brings
-// them from their holders, and tells the core how that ended. It also brings other peers' programs,
-// and saves on disk what detached jobs cannot compute again.
+// Package fetch loads stored objects into this peer's memory: a task's arguments, a value that a program requested,
+// or a replica that the job's owner ordered. It restores them from disk or transfers them from their holders, and
+// reports the outcome to the core. It also fetches programs from other peers, and saves to disk the objects that
+// detached jobs cannot recompute.
 //
-// A task's arguments are pinned all together or not at all, so no two tasks evict each other's by
-// turns. The core, not this package, decides what happens when no holder has an object.
+// A task's arguments are pinned all together or not at all, so two tasks cannot keep evicting each other's
+// arguments. If no holder has an object, the core decides what happens.
 package fetch
 
 import (

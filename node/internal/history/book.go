@@ -1,14 +1,15 @@
-// Package history owns a peer's memory of what has ended: attempts, counts by function, spans, waits, transfers and
-// jobs. The core forgets a task when it ends; lists and charts read it here. An attempt is one execution of a task, and
-// a class is a remote function together with its options.
+// Package history records what has finished at a peer: attempts, counts by function, spans, waits, transfers and
+// jobs. The core forgets a task when it ends, so lists and charts read from this package. An attempt is one
+// execution of a task, and a class is a remote function together with its options.
 //
-// A task has one state, however many attempts it takes: that of the attempt which was neither retried nor a rerun for
-// a lost result. The job's owner decides which that is, so an executor's record names the owner as its keeper, and is
-// reported only when the owner has gone or restarted. For a private call it is the other way round.
+// A task has one final state, however many attempts it takes: that of the attempt which was neither retried nor a
+// rerun for a lost result. The job's owner decides which attempt that is. So an executor's record names the owner as
+// its keeper, and is reported only if the owner has died or restarted. For a private call, the two roles are
+// reversed.
 //
-// The [Book] is in memory, and everything in it is bounded: the oldest goes first, but a running job keeps a reserve of
-// what other jobs have pushed out. Counts ([Tally]) stay exact when the attempts behind them are gone. An [Archiver]
-// copies the book to disk in the background (archive.go), so that it outlives a restart.
+// The [Book] is in memory, and all its tables are bounded. The oldest records are evicted first, but a running job
+// keeps a reserve that other jobs cannot evict. Counts ([Tally]) stay exact after their attempts are evicted. An
+// [Archiver] copies the book to disk in the background (archive.go), so that it survives a restart.
 package history
 
 import (

@@ -1,9 +1,8 @@
-// Package httpport serves a peer's metrics, profiles and page, on loopback and behind a token.
+// Package httpport serves a peer's metrics, profiles and dashboard, on loopback and behind a token.
 //
-// Only /healthz answers without the token, and under any Host. The port keeps up to 256 connections
-// that have not shown the token, and closes the oldest to make room. It keeps another 256 that have;
-// more get status 503. A connection is closed if its header takes 5 s, its whole request takes 30 s,
-// or it is idle for a minute.
+// Only /healthz answers without the token, and under any Host. The port keeps up to 256 connections that have not
+// presented the token, and closes the oldest to make room. It keeps another 256 that have; more get status 503. A
+// connection is closed if its header takes 5 s, its whole request takes 30 s, or it is idle for a minute.
 package httpport
 
 import (

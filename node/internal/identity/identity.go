@@ -1,5 +1,5 @@
-// Package identity says who a peer is, and which jobs are its own. Those run as its user: the jobs that
-// this user submitted, and those of holders of the cluster's key if this peer is one of their machines.
+// Package identity holds a peer's identity, and decides which jobs are the peer's own, and so run as its user. These
+// are the jobs that this user submitted. On a machine of the cluster key's holders, their jobs count too.
 package identity
 
 import (

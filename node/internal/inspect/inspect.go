@@ -1,16 +1,15 @@
-// Package inspect owns the answers to questions about a cluster: status, lists, summaries, explain,
-// logs, timelines, and what the dashboard draws. It changes nothing,
-// but relays a task's debugger (stacks.go).
+// Package inspect answers queries about a cluster: status, lists, summaries, explain, logs, timelines, and the
+// dashboard's data. It is read-only, except that it relays a task's debugger (stacks.go).
 //
-// [Inspector.Answer] is the way in. query.go answers for this peer alone, from the core and from the
-// [history.Book]. gather.go asks all peers and merges their answers. Each attempt is reported
-// once: by the job's owner while that is linked, and by the peer that ran it afterwards (counts.go). In a large
-// cluster, what programs poll for is asked only of those who know it (owners.go), or once for many askers (nodes.go).
+// [Inspector.Answer] is the entry point. query.go answers for this peer alone, from the core and the [history.Book].
+// gather.go queries all peers and merges their answers. Each attempt is reported once: by the job's owner while that
+// is linked, and afterwards by the peer that ran it (counts.go). In a large cluster, queries that programs poll are
+// sent only to the peers that have the answer (owners.go), or once on behalf of many callers (nodes.go).
 //
-// In the background it samples what jobs do (sample.go), collects those figures for the jobs that this peer owns
-// (accounts.go), and finds out why they wait (stalls.go, holdings.go).
+// In the background, the package samples the activity of jobs (sample.go), collects the samples for the jobs that
+// this peer owns (accounts.go), and diagnoses why they wait (stalls.go, holdings.go).
 //
-// Long scans release the loop every so often (scan.go), so a question never stalls scheduling.
+// Long scans release the peer's mutex periodically (scan.go), so a query never stalls scheduling.
 package inspect
 
 import (

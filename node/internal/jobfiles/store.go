@@ -1,15 +1,16 @@
-// Package jobfiles keeps the files that jobs write at this peer, and copies of those of other peers. Package jobdir
-// has them on the disk. Unlike objects, they outlive their job.
+// Package jobfiles manages the files that jobs write at this peer, and backups of such files from other peers.
+// Unlike objects, these files outlive their job. Package jobdir defines their layout on disk, in one folder for each
+// job.
 //
 //	store.go     the table of this peer's folders, their expiry, and warnings
 //	open.go      the folders of running jobs
-//	script.go    what a submitted program leaves, and what it gets back when it restarts
-//	answer.go    the questions of commands and other peers
-//	share.go     offering folders to peers that stay
-//	saved.go     finding out which of many folders need no offer
+//	script.go    saving a submitted program's files, and restoring them when it restarts
+//	answer.go    queries from commands and other peers
+//	share.go     offering folders to peers that remain in the cluster
+//	saved.go     finding the folders that need no offer, in bulk
 //	pull.go      copying an offered folder
 //	keep.go      copying a folder out of a temporary directory
-//	extra.go     the room for copies, and giving them up
+//	extra.go     the space for backups, and their eviction
 package jobfiles
 
 import (

@@ -1,19 +1,18 @@
-// Package joblog keeps the logs of detached jobs on disk, so that a job outlives a restart of all
-// its peers. It stores records of bytes and does not know what they mean.
+// Package joblog keeps the logs of detached jobs on disk, so that a job survives a restart of all its peers. It
+// stores opaque records.
 //
-// Each job has one file, named for its ID. The file is a line that names the format, followed by
-// records. A record is its length (8 bytes), the CRC-32C of that length, the CRC-32C of its bytes,
-// and those bytes. Numbers are little-endian.
+// Each job has one file, named for its ID. The file is a line that names the format, followed by records. A record
+// is its length (8 bytes), the CRC-32C of that length, the CRC-32C of its bytes, and those bytes. Numbers are
+// little-endian.
 //
-// A crash can leave the last record unfinished. Nobody was told that it was stored, so Read cuts it
-// off. Damage anywhere else is an error: a log with a hole must not vote. A log that lost
-// unsynced writes with its machine may be used, with care: see MayBeShort.
+// A crash can leave the last record incomplete. That record was never acknowledged, so Read truncates it. Damage
+// anywhere else is an error: a log with a hole must not vote. A log that may have lost unsynced writes in a power
+// failure can be used with restrictions: see MayBeShort.
 //
-// With --job-log write, a log is synced after a few seconds of rest, and when its peer stops. If a
-// machine loses power before that, its log may lack the last entries, and the peer warns of that at
-// its next start. It could then help to elect an owner that lacks them too. So until it has caught up,
-// it votes only if it hears from both other peers, or after raygo recover. If all copies have lost the
-// same entries, the job goes on without them.
+// With --job-log write, a log is synced after a few idle seconds, and when its peer stops. If a machine loses power
+// before that, its log may lack the last entries, and the peer warns of that at its next start. The peer could then
+// help to elect an owner that lacks them too. So until it has caught up, it votes only if it hears from both other
+// peers, or after raygo recover. If all copies have lost the same entries, the job continues without them.
 package joblog
 
 import (

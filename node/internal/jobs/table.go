@@ -1,22 +1,22 @@
-// Package jobs keeps what a peer knows of a job and its core does not: the job's program, its classes, its drivers, and
-// how it ends.
+// Package jobs holds the state of a job that a peer keeps outside its core: the job's program, its classes, its
+// drivers, and how it ends.
 //
 // A class is a remote function together with its options. A driver is a user's program that is attached to a job. A
 // job's owner is the peer that schedules it, and its followers are the peers that replicate its log. A detached job
-// outlives its drivers, and a script is the program of a submitted job. "The loop is held" means that the caller holds
-// the peer's one mutex (package loop).
+// outlives its drivers, and a script is the program of a submitted job. "The loop is held" means that the caller
+// holds the peer's mutex (package loop).
 //
-//	table.go, job.go     the jobs at this peer, and how one begins
-//	classes.go           its functions with their options
-//	guest.go             jobs of other peers, and bringing their programs
+//	table.go, job.go     the jobs at this peer, and creating one
+//	classes.go           a job's classes
+//	guest.go             jobs that other peers own, and fetching their programs
 //	programs.go          keeping the program of a job that began here
-//	archives.go          its files beside the program
-//	download.go          how both reach this peer; upload.go shows the other side
-//	ownership.go         a detached job changes its owner
+//	archives.go          a job's additional files
+//	download.go          receiving programs and archives; upload.go sends them
+//	ownership.go         changes of a detached job's owner
 //	placement.go         where a submitted program runs
-//	end.go, script.go    how a job ends
-//	hosting.go           a job that stays for its detached actors
-//	output.go, pace.go   what tasks print, on its way to the drivers
+//	end.go, script.go    ending a job
+//	hosting.go           keeping a job open for its detached actors
+//	output.go, pace.go   forwarding the output of tasks to drivers
 package jobs
 
 import (

@@ -1,5 +1,5 @@
-// Package logwriter puts the logs of detached jobs on disk as the core asks, and gives them back to it
-// after a restart. Package joblog has the format of the files.
+// Package logwriter writes the logs of detached jobs to disk at the core's request, and loads them into the core
+// after a restart. Package joblog defines the file format.
 package logwriter
 
 import (

@@ -1,13 +1,12 @@
-// Package loop has the one mutex of a peer, called the loop. It guards the core (package sched) and the
-// tables beside it.
+// Package loop implements a peer's central mutex, called the loop. It guards the core (package sched) and the tables
+// of the peer's other parts.
 //
-// A goroutine that has events takes a [Loop.Turn]: it locks, steps the core, appends frames to
-// connections, unlocks and flushes. Nothing in a turn blocks. Slow work runs in a goroutine and takes
-// another turn with its result.
+// A goroutine that has events takes a [Loop.Turn]: it locks, steps the core, appends frames to connections, unlocks
+// and flushes. Nothing in a turn blocks. Slow work runs in a goroutine and takes another turn with its result.
 //
-// A queue with its own goroutine would be tidier. But a hand-off between goroutines costs 10 to 20
-// µs on an idle machine, and a call would need four. The parts of a peer use a *Loop, not an interface,
-// because a function that is passed through an interface is allocated.
+// A queue with its own goroutine would be tidier. But a hand-off between goroutines costs 10 to 20 µs on an idle
+// machine, and a call would need four. The parts of a peer use a *Loop, not an interface, because a closure that is
+// passed through an interface escapes to the heap.
 package loop
 
 import (

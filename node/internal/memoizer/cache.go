@@ -1,6 +1,6 @@
-// Package memoizer answers the core's questions about memoized calls, and shares their results
-// with the followers of a job. Those with a version are cached on disk instead: see lasting.go. A [Table] has one
-// job's results in memory, and a [Disk] has those of functions with a version.
+// Package memoizer stores the results of memoized calls, and answers the core's lookups. A [Table] holds one job's
+// results in memory, and they are shared with the job's followers. The results of functions with a version are
+// cached on a [Disk] instead (lasting.go).
 package memoizer
 
 import (

@@ -1,24 +1,24 @@
 // Package names is a peer's client of the registry: the cluster's replicated table of the names of actors and
-// placement groups, and of the users' keys and values. A name is a user, a namespace and a text. The anonymous
-// namespace of a job never comes here. Package sched/internal/registry decides; this one waits for it and does its
-// I/O.
+// placement groups, and of the users' key-value pairs. A name consists of a user, a namespace and a string. Names in
+// a job's anonymous namespace are not registered. Package sched/internal/registry makes the decisions, and this
+// package does its I/O and waits for its answers.
 //
-// To claim a name is to ask for it for a new actor or group, and its holder is the one that has it. A survey puts one
-// question to many peers. The charter is the record of the registry's voters. "The loop is held" means that the
-// caller holds the peer's one mutex (package loop).
+// To claim a name is to request it for a new actor or group, which then is its holder. A survey sends one query to
+// many peers. The charter is the record of the registry's voters. "The loop is held" means that the caller holds the
+// peer's mutex (package loop).
 //
 //	service.go    the registry's requests and effects
 //	lookup.go     finding, claiming and listing names
-//	held.go       what this peer's jobs have, for the registry
-//	survey.go     asking the linked peers what their jobs have
-//	answer.go     answering that
-//	groups.go     placement groups by their IDs
+//	held.go       reporting the names of this peer's jobs to the registry
+//	survey.go     asking linked peers for the names of their jobs
+//	answer.go     answering such a survey
+//	groups.go     finding placement groups by ID
 //	end.go        ending an actor or a group of another job
 //	values.go     keys and values
 //	bootstrap.go  whether this peer may found the registry
-//	recovery.go   what a person decides, and what jobs are told of it
+//	recovery.go   an operator's recovery decisions, and notifying jobs of them
 //	disk.go       the registry's files
 //
-// Only the registry can say that a name is free. That an actor has it is known to the owner of its job too. So
-// while the registry keeps a lookup waiting, the linked peers are asked.
+// Only the registry can confirm that a name is free. But a job's owner also knows which names its actors hold, so a
+// lookup that is waiting for the registry also asks the linked peers.
 package names

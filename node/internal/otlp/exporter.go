@@ -1,15 +1,14 @@
 // Package otlp feeds spans to OpenTelemetry's exporter for OTLP over HTTP, which encodes, sends and retries.
 //
-// It owns two things that OpenTelemetry's SDK does otherwise. Its bounded queue counts what it drops, and builds spans
-// outside the peer's main lock. And it refuses a bad setting, where the SDK would go on with a default.
+// It differs from OpenTelemetry's SDK in two ways. Its bounded queue counts what it drops, and builds spans outside
+// the peer's main lock. And it rejects an invalid setting, where the SDK would fall back to a default.
 //
 // # Variables
 //
-//   - OTEL_EXPORTER_OTLP_ENDPOINT, _HEADERS and _TIMEOUT (10,000 ms). OTEL_EXPORTER_OTLP_TRACES_…
-//     takes precedence.
+//   - OTEL_EXPORTER_OTLP_ENDPOINT, _HEADERS and _TIMEOUT (10,000 ms). OTEL_EXPORTER_OTLP_TRACES_… takes precedence.
 //   - OTEL_SERVICE_NAME, which is raygo unless set, and OTEL_RESOURCE_ATTRIBUTES.
-//   - OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. A call inside a program's own span follows that
-//     span's sampling.
+//   - OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. A call inside a program's own span follows that span's
+//     sampling.
 //   - OTEL_TRACES_EXPORTER=none and OTEL_SDK_DISABLED=true turn spans off.
 //
 // If a value is not supported, such as the protocol grpc, the peer warns and runs without spans.

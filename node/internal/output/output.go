@@ -1,9 +1,9 @@
-// Package output owns what workers write to stdout and stderr: a bounded set of files, and an index
-// of which task wrote which lines. Both outlive a restart of the peer.
+// Package output stores the stdout and stderr of workers in a bounded set of files, with an index of which task
+// wrote which lines. Both survive a restart of the peer.
 //
-// Tasks that take less than a millisecond go to a worker in batches, unless their function has printed
-// lately. So if such a function prints only now and then, raygo logs TASK may list its line under a
-// call shortly before or after. raygo logs JOB has every line.
+// Tasks that take less than a millisecond go to a worker in batches, unless their function has printed recently. So
+// if such a function prints only occasionally, raygo logs TASK may list its line under a call shortly before or
+// after. raygo logs JOB has every line.
 package output
 
 import (

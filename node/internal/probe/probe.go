@@ -1,5 +1,5 @@
-// Package probe looks into a running worker: it asks for its stacks or a profile, and relays its debugger. All use
-// the worker's connection to its peer, so a worker opens no port.
+// Package probe inspects a running worker: it requests its stacks or a profile, and relays its debugger. All three
+// use the worker's connection to its peer, so a worker opens no port.
 package probe
 
 import (

@@ -1,5 +1,5 @@
-// Package programs owns the directory of programs that a peer keeps for replays, for other peers and
-// for detached jobs. Each file is named by the CID of its bytes.
+// Package programs manages the directory of programs that a peer keeps for replays, for other peers and for detached
+// jobs. Each file is named by the CID of its bytes.
 package programs
 
 import (

@@ -1,6 +1,6 @@
-// Package queryserver answers the questions of programs, commands, other peers and the dashboard.
-// It shows the peer's tables to package inspect, which answers those that only look. Those that do
-// something are carried out here: cancel, recover, replay, invite and revoke.
+// Package queryserver serves queries from programs, commands, other peers and the dashboard. It passes read-only
+// queries to package inspect, which it gives access to the peer's tables. It executes the others itself: cancel,
+// recover, replay, invite and revoke.
 package queryserver
 
 import (

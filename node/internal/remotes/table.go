@@ -1,5 +1,5 @@
-// Package remotes keeps what a peer knows of each peer that it has a link to, and sends to them: the core's
-// messages, and the output of tasks. What a slow peer does not read is held back here, within bounds.
+// Package remotes tracks the linked peers, and sends them the core's messages and the output of tasks. It buffers a
+// bounded amount for a peer that reads slowly.
 package remotes
 
 import (

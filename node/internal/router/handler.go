@@ -1,4 +1,4 @@
-// Package router takes what arrives from other peers to the part of this peer that handles it. It keeps
+// Package router dispatches each message from another peer to the part of this peer that handles it. It restricts
 // clients to their own jobs.
 package router
 

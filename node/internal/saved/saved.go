@@ -1,15 +1,15 @@
-// Package saved keeps on disk the objects that a detached job cannot compute again.
+// Package saved keeps on disk the objects that a detached job cannot recompute.
 //
-// Each job has a directory beside the logs, JOB.objects, with one file for each object, named by the
-// object's ID. A file is a line that names the format, the object's size (8 bytes), the SHA-256 of each
-// of its blocks, the CRC-32C of size and digests, and the object's bytes. Numbers are little-endian.
+// Each job has a directory beside the logs, JOB.objects, with one file for each object, named by the object's ID. A
+// file is a line that names the format, the object's size (8 bytes), the SHA-256 of each of its blocks, the CRC-32C
+// of size and digests, and the object's bytes. Numbers are little-endian.
 //
-// A file gets its name only when it is whole and synced, and a block is compared with its digest
+// A file gets its final name only when it is complete and synced, and a block is verified against its digest
 // whenever it is read.
 //
-// The file of a saved object is deleted when the object is freed, or when its peer no longer keeps the
-// log. A job has at most 250,000 of these files, and none is written that would fill over 95 % of the
-// disk. The metric raygo_detached_saved_bytes has their size.
+// The file of a saved object is deleted when the object is freed, or when its peer no longer keeps the log. A job
+// has at most 250,000 of these files, and none is written that would fill over 95 % of the disk. The metric
+// raygo_detached_saved_bytes has their size.
 package saved
 
 import (

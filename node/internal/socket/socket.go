@@ -1,4 +1,4 @@
-// Package socket listens at a peer's Unix socket, and makes its file again if that is removed.
+// Package socket listens on a peer's Unix socket, and recreates the socket file if it is removed.
 package socket
 
 import (

@@ -1,4 +1,4 @@
-// Package startup has the errors with which the parts of a peer refuse to start.
+// Package startup defines the errors with which a peer refuses to start.
 package startup
 
 import (

@@ -1,6 +1,6 @@
-// Package timeline owns the pictures of when tasks ran where. A [Scene] is the dashboard's stream: a
-// lane for each worker, with a bounded number of bars however many tasks ran. [Trace] is the same
-// history in Chrome's trace format, with an event for each attempt.
+// Package timeline builds timelines of when and where tasks ran. A [Scene] is the dashboard's stream: a lane for
+// each worker, with a bounded number of bars however many tasks ran. [Trace] is the same history in Chrome's trace
+// format, with an event for each attempt.
 package timeline
 
 import (

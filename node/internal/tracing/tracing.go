@@ -1,7 +1,7 @@
-// Package tracing owns what an attempt looks like as an OpenTelemetry span. Package otlp sends it.
+// Package tracing converts a task's attempt to an OpenTelemetry span. Package otlp exports the spans.
 //
-// A failed attempt is marked as an error, and the next links to it. An actor's constructor and calls
-// have the attribute raygo.actor, and what runs in a placement group has raygo.placement_group.
+// A failed attempt is marked as an error, and the next attempt links to it. An actor's constructor and calls have
+// the attribute raygo.actor, and tasks in a placement group have raygo.placement_group.
 package tracing
 
 import (

@@ -1,5 +1,5 @@
-// Package usage owns the measurements of a peer's machine: its current load, and an hour's history
-// of that and of the peer's own counters.
+// Package usage measures the load of a peer's machine, and keeps an hour's history of that load and of the peer's
+// own counters.
 package usage
 
 import (

@@ -1,18 +1,18 @@
-// Package workers starts the worker processes that the core asks for, gives them their tasks, and tells the core of
-// their end. Package launch makes and isolates the processes; package conns reads what they send.
+// Package workers starts the worker processes that the core requests, sends them their tasks, and reports their exit
+// to the core. Package launch creates and isolates the processes, and package conns reads their frames.
 //
 // A class is a remote function together with its options. An award identifies one assignment of a task to a peer. A
 // script is the program of a submitted job, and a proxy is a stand-in for an actor of another job (package gateway).
-// "The loop is held" means that the caller holds the peer's one mutex (package loop).
+// "The loop is held" means that the caller holds the peer's mutex (package loop).
 //
-//	pool.go                   the core's effects on workers
-//	worker.go, simulated.go   the life of one process
-//	isolation.go, denial.go   how strongly tasks are isolated, and explaining that to them
+//	pool.go                   executing the core's effects on workers
+//	worker.go, simulated.go   the life cycle of one process
+//	isolation.go, denial.go   the isolation of tasks, and explaining the errors that it causes
 //	python.go, gpus.go        interpreters, packages and GPUs
-//	output.go                 what tasks print
+//	output.go                 the output of tasks
 //	script.go, lease.go       the process of a submitted job's program
-//	children.go               processes that join the job of whatever started them
-//	files.go, leftbehind.go   the job's directory, and explaining what was not sent there
+//	children.go               processes that join the job of the task that started them
+//	files.go, leftbehind.go   the job's directory, and explaining which files were not sent there
 //	memory.go                 the guard against running out of memory
 package workers
 

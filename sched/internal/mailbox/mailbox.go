@@ -1,10 +1,11 @@
 // Package mailbox orders the calls of one concurrency group of an actor, at the owner of its job.
 //
-// Calls leave in the order in which they came, as many as fit a window. In an ordered box, a call that
-// cannot leave yet holds back the later ones of its caller, and nobody else's. So does a call with stored
-// arguments until the actor has them: fetching them can fail, and it must not be overtaken then.
-// For medium arguments that round trip would cost more than the call. So such a call begins a pipeline,
-// which its caller's next calls join, and whose order the executor keeps.
+// Calls are sent in order of arrival, up to a window. In an ordered mailbox, a call that cannot be sent yet blocks
+// the later calls of the same caller only. A call with stored arguments blocks them until the actor's peer has
+// fetched the arguments, because the call must not be overtaken if the fetch fails.
+//
+// For medium-sized arguments, that round trip would cost more than the call. Such a call starts a pipeline instead:
+// the caller's next calls join it, and the executor preserves their order.
 package mailbox
 
 import (

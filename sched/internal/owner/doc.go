@@ -1,28 +1,29 @@
-// Package owner drives a job on the peer that leads it. It turns requests, reports and the passing
-// of time into entries, and acts on what follows from them.
+// Package owner runs a job on the peer that owns it. It turns requests, reports and timers into log entries, applies
+// them to the job's state, and acts on the results.
 //
 //	request, report, timer ──▶ Owner.Apply ──▶ job.State ──▶ results ──▶ dispatchers, executors, processes
 //	                                └──▶ Log, if the job is detached
 //
-// [Owner.Apply] is the only way in which a job changes (owner.go). Entries take effect at once. Only
-// answers to processes and the deletion of bytes wait for the [Log], because they cannot be taken
-// back. A job that is not detached has no log, and runs the same code without waiting.
+// [Owner.Apply] is the only way to change a job (owner.go). Entries take effect at once. Only answers to processes
+// and the deletion of objects wait for the [Log] to commit, because they cannot be undone. A job without a log runs
+// the same code without waiting.
 //
-// How the ready tasks of a class reach executors is up to its [Dispatcher]. Calls of actors take
-// no bids: they wait in mailboxes (actors.go) and go to where their actor is (calls.go).
+// Each class has a [Dispatcher], which gets its ready tasks to executors. Method calls need no bids: they wait in
+// mailboxes (actors.go) and are sent to the actor's peer (calls.go).
 //
-// All that an owner keeps beside the state can be lost. [Owner.Resume] derives it again:
+// Everything that an owner keeps outside the job's state is soft state, which [Owner.Resume] rebuilds:
 //
-//   - which tasks are queued, back off, or wait for a known result (class.go, task.go);
-//   - which peers were asked for copies (copies.go);
-//   - which processes must slow down, because the jobs of [Owners] share one memory (load.go);
-//   - which peers have lost tasks or objects without saying so (trust.go).
+//   - which tasks are queued, backing off, or waiting for a memoized result (class.go, task.go);
+//   - which peers were asked to copy objects (copies.go);
+//   - which processes are throttled, because all jobs in [Owners] share one memory budget (load.go);
+//   - which peers have lost tasks or objects without reporting it (trust.go).
 //
-// # Words
+// # Terms
 //
-// A class is a remote function together with its options. An award is the owner's numbered grant of
-// one task to one executor: a report that names an earlier award is ignored. An incarnation is one
-// process of an actor. A peer is absent while its link is down and the job still waits for it, and its
-// Inventory is the list of what it still has when it is back. An actor's report is unsafe while bytes
-// that it needs are at one peer only (checkpoints.go).
+// Package sched defines class, executor and award.
+//
+//   - An incarnation is one process of an actor.
+//   - A peer is absent while its link is down and the job still waits for it. When it returns, its Inventory lists
+//     what it still has.
+//   - An actor's report is unsafe while an object that it depends on exists on only one peer (checkpoints.go).
 package owner

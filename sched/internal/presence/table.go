@@ -1,6 +1,7 @@
-// Package presence has the one table that says of each other peer whether it is waited for, whether it may still
-// run, and whether its disk may return (see [msg.Presence]). The mesh supplies the evidence. Jobs, logs, names and
-// lists ask the table, and weigh no evidence themselves.
+// Package presence decides which peers are unreachable and which are declared dead. For each peer, one table answers
+// three questions: is it still waited for, may it still be running, and may it return with its disk (see
+// [msg.Presence])? The mesh supplies the observations. Jobs, logs, the registry and queries consult the table, and
+// never interpret observations themselves.
 package presence
 
 import (

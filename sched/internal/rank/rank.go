@@ -1,20 +1,20 @@
-// Package rank decides whose turn it is. Everything that wants room at a peer is an [Entry] in that
-// peer's one [Queue]: the ready tasks of the jobs that it owns, and the calls and assigned tasks of
-// other owners. One rule orders them, and it does not ask who the owner is:
+// Package rank decides which work gets a peer's free resources next. Everything that waits for them is an [Entry] in
+// the peer's one [Queue]: the ready tasks of the jobs that it owns, and other owners' calls for bids and assigned
+// tasks. Local and remote entries are ordered by the same criteria:
 //
-//  1. The user who holds the least of the cluster, by the resource of which each holds most (share.go,
-//     cluster.go). Slots pass from one user to another only a few at a time (handover.go).
-//  2. Within a user, the job with the higher priority, then the job that holds the least, then the
-//     one that was served longest ago.
-//  3. Within a job, the higher priority, then the deeper task. Children run before new parents, so the
-//     number of blocked workers grows with the depth of a program and not with its width.
-//  4. The entry that fewer peers can run. The other need not take the only place that it has.
-//  5. The entry that was served longest ago. One that reads stored values has a bounded lead, because
-//     its tasks free the memory that others fill.
+//  1. The user with the smallest dominant resource share of the cluster (share.go, cluster.go). Slots pass from one
+//     user to another only a few at a time (handover.go).
+//  2. Within a user: the job with the higher priority, then the job that holds the least, then the least recently
+//     served job.
+//  3. Within a job: the higher priority, then the more deeply nested task. Children run before new parents, so the
+//     number of blocked workers grows with a program's depth and not with its width.
+//  4. The entry that fewer peers can run, since the other one has alternatives.
+//  5. The least recently served entry. An entry that reads stored values gets a bounded head start, because its
+//     tasks free the memory that other tasks fill.
 //
-// A program may have a class for each of its tasks, so a step must not look at every entry. Entries
-// that would find room in the same places form a bucket, of which only the first few are active. The
-// others are suspended until one of those leaves (bucket.go).
+// A program may have one class per task, so a step must not scan every entry. Entries that fit in the same places
+// form a bucket, of which only the first few are active. The others are suspended until an active one leaves
+// (bucket.go).
 package rank
 
 import (

@@ -1,4 +1,4 @@
-// Package ready is the queue in which tasks wait for a place, at an owner and at an executor.
+// Package ready implements the queue in which ready tasks wait for a slot, at an owner and at an executor.
 package ready
 
 import (

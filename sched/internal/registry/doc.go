@@ -1,38 +1,42 @@
-// Package registry is the cluster's one authority for the names of actors and placement groups, and keeps
-// small values for each user. Tasks and unnamed actors never come here. It never takes back an answer: when in
-// doubt it waits, and says why.
+// Package registry is the cluster's single authority for the names of actors and placement groups, and stores each
+// user's key-value pairs. Tasks and unnamed actors never use it. It prefers consistency to availability: it never
+// retracts an answer, and when it cannot be sure, it waits and reports why.
 //
-//	registry.go  one peer's part: its events and the charter
-//	links.go      the peers in reach, and what each has been told
-//	client.go     the requests of this peer, until a leader has answered them
-//	founding.go   who begins the registry, and when
-//	recovery.go   going on without a majority
-//	rivals.go     meeting another registry
-//	obstacles.go  why there is no leader, for people
-//	voter.go      a copy of the log, and who should have one
+//	registry.go   one peer's instance: its events and the charter
+//	links.go      reachable peers, and what each has been sent
+//	client.go     this peer's requests, until a leader has answered them
+//	founding.go   which peer creates the registry, and when
+//	recovery.go   continuing without a quorum
+//	rivals.go     discovering a second registry
+//	obstacles.go  explaining to users why there is no leader
+//	voter.go      a replica of the log, and the choice of voters
 //	leader.go     serving requests
-//	names.go      giving names, and finding out whether one is still in use
+//	names.go      granting names, and checking whether one is still in use
 //	values.go     keys and values
-//	state.go      what the log's entries lead to
+//	state.go      the replicated state machine
 //
 // # Voters
 //
-// The state is replicated by package replica at up to three peers, and raft alone decides who leads. The leader
-// replaces voters that fail or drain. It names them in a charter, which every peer stores. So a peer that restarts
-// alone knows that there is a registry, and waits for it.
+// Package replica replicates the state to at most three peers, and Raft alone elects the leader. The leader replaces
+// voters that fail or drain. It lists the voters in a record called the charter, which every peer stores. So a peer
+// that restarts alone knows that a registry exists, and waits for it.
+//
+// # Founding
+//
+// A peer whose own address is in its --bootstrap list founds the registry only once all those addresses answer. If
+// its address is the first in the list, it waits for at most 70 s. If the peers were only given each other's
+// addresses, one of them founds the registry once all have connected.
 //
 // # Names
 //
-// The registry gives a name to a job, and that job's owner gives it to an actor. So only the owner knows
-// whether the name is still in use, and the leader asks it before it says so or gives the name to another job.
-// Each claim has a fencing number, and an answer about one claim never ends a later one.
+// The registry grants a name to a job, and the job's owner assigns it to an actor. Only the owner knows whether the
+// name is still in use, so the leader asks the owner before it reports the name as taken or grants it to another
+// job. Each claim has a fencing number, so an answer about one claim never ends a later claim.
 //
-// A name is also free when all peers that could have its job are declared dead. If one of them was only cut off, it
-// reports its names when it is back. Those that have a later claim are lost, and their holders end. A peer with
-// names reports to every new leader, which gives no name away until all connected peers have reported. A new
-// registry hears from all, and so learns of names that are older than itself.
+// A name also becomes free when all peers that could have its job are declared dead. If one of them was only
+// partitioned, it reports its names when it returns. It loses the names that have a later claim, and their holders
+// are ended.
 //
-// A founder whose own address is in its --bootstrap waits until all those addresses answer, but only
-// for 70 s if its own is the first. If the peers were only told of each other, one founds when all
-// have met.
+// A peer with names reports them to every new leader, which grants no name until all connected peers have reported.
+// All peers report to a new registry, which so learns of names that predate it.
 package registry

@@ -1,4 +1,4 @@
-// Package slab owns the allocation of small, short-lived structs, several at a time.
+// Package slab allocates small, short-lived structs in batches.
 package slab
 
 // size is how many structs one allocation holds. It is small because a struct that is still in use

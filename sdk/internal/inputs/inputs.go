@@ -1,4 +1,5 @@
-// Package inputs describes the files that a cached call has declared, and tells later whether they have changed.
+// Package inputs records the state of the input files that a cached call has declared, and detects later changes to
+// them.
 package inputs
 
 import (

@@ -1,4 +1,5 @@
-// Package unsaved finds what the restore or the upgrade of an actor would lose, so that it can be refused.
+// Package unsaved detects state that restoring or upgrading an actor would lose, so that the operation can be
+// refused.
 package unsaved
 
 import (

@@ -1,26 +1,26 @@
-// Package autoscaler decides which machines to add to a cluster, and which to remove. It does no I/O
-// and has no clock.
+// Package autoscaler decides which machines to add to a cluster, and which to remove. It does no I/O and has no
+// clock.
 //
-// It never removes a machine whose peer is in the cluster. Peers leave by themselves when they are
-// idle, so the cluster shrinks even if the autoscaler is dead. Min of the machines are kept: they stay
-// as long as the peer on the autoscaler's own machine does.
+// It never removes a machine whose peer is in the cluster. Peers leave by themselves when they are idle, so the
+// cluster shrinks even if the autoscaler is dead. The minimum number of machines, Min, stay for as long as the peer
+// on the autoscaler's own machine runs.
 //
-// The autoscaler cannot tell silent machines from a loss of its own network. So while most machines are
-// silent, it removes only those whose peers have announced that they leave, or whose state the
-// provider knows.
+// The autoscaler cannot distinguish unreachable machines from a failure of its own network. So while most machines
+// are unreachable, it removes only those whose peers have announced that they leave, or whose state the provider
+// knows.
 //
-// Machines come from pools. The resources and labels of a pool's machines are learnt when one of
-// them joins. Until then the pool gets a single machine for the tasks that wait.
+// Machines come from pools. The resources and labels of a pool's machines are learnt when one of them joins. Until
+// then the pool gets a single machine for the tasks that wait.
 //
-// # Times
+// # Timeouts
 //
 //   - A queued machine above --min is cancelled when no task has waited for --idle-timeout.
-//   - A machine that ends before it joins, or has not joined after 5 minutes outside a queue, is a
-//     failure. The autoscaler then pauses for 10 seconds, doubles that up to 10 minutes, and tries one
-//     machine at a time until one joins. Each SSH host has one minute to join, and a pause of its own.
-//   - A silent machine is replaced at once if its provider says that it has ended, and never if that
-//     says that it runs, or ssh cannot reach it. If the provider does not know, it is replaced after
-//     the grace period if its peer has crashed, and otherwise after 5 minutes at least.
+//   - A machine that ends before it joins, or has not joined after 5 minutes outside a queue, is a failure. The
+//     autoscaler then pauses for 10 seconds, doubles that up to 10 minutes, and tries one machine at a time until
+//     one joins. Each SSH host has one minute to join, and a pause of its own.
+//   - An unreachable machine is replaced at once if its provider reports that it has ended. It is never replaced if
+//     the provider reports that it is running, or if ssh cannot reach it. If the provider does not know, the machine
+//     is replaced after the grace period if its peer has crashed, and otherwise after 5 minutes at least.
 package autoscaler
 
 import (

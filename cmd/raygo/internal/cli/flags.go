@@ -1,9 +1,8 @@
-// Package cli has what all commands of raygo share: their common flags, the code that finds a peer
-// from those flags, and the errors that decide the exit code. It depends on no command.
+// Package cli contains the code that all raygo commands share: their common flags, the code that finds a peer from
+// those flags, and the errors that decide the exit code. It depends on no command.
 //
-// Commands talk to a peer only through its Unix socket. To reach a remote cluster they start a
-// bridge: a peer inside the command's own process that connects to the cluster and offers no
-// resources.
+// Commands talk to a peer only through its Unix socket. To reach a remote cluster they start a bridge: a peer inside
+// the command's own process that connects to the cluster and offers no resources.
 package cli
 
 import (

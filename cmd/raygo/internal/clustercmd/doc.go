@@ -1,2 +1,3 @@
-// Package clustercmd is raygo cluster: a cluster's key, its invites and tokens, and its members.
+// Package clustercmd implements 'raygo cluster', which manages a cluster's key, its invites and tokens, and its
+// members.
 package clustercmd

@@ -1,2 +1,2 @@
-// Package debugcmd has the commands that look into running processes: stack, debug, replay and metrics.
+// Package debugcmd implements the commands that inspect running processes: stack, debug, replay and metrics.
 package debugcmd

@@ -1,6 +1,5 @@
-// Package ids turns what a user types into the whole ID of a task, job, actor or other thing. Any
-// unique beginning of an ID is enough, and an actor may be given by its name. So may a job, by its
-// name or its submission ID.
+// Package ids resolves a user's argument to the full ID of a task, job, actor or other entity. Any unique prefix of
+// an ID is enough. An actor may also be given by its name, and a job by its name or its submission ID.
 package ids
 
 import (

@@ -1,2 +1,2 @@
-// Package jobcmd has the commands for a job that has begun: wait, fetch, cancel and recover.
+// Package jobcmd implements the commands for an existing job: wait, fetch, cancel and recover.
 package jobcmd

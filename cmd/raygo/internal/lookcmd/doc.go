@@ -1,3 +1,3 @@
-// Package lookcmd has the commands that only look at a cluster: status, list, get, summary, explain,
-// logs, top, memory, timeline, dashboard and report.
+// Package lookcmd implements the read-only commands: status, list, get, summary, explain, logs, top, memory,
+// timeline, dashboard and report.
 package lookcmd

@@ -1,12 +1,11 @@
 // Package provider adds and removes machines: by SSH, by Slurm, or by the user's own two commands.
 //
-// A provider knows nothing of peers or tokens. It gets a shell script to run on the machine, and keeps
-// that off all command lines, because it holds a secret. A machine is known by the name that the caller
-// chose. So the caller can write the name down first, and remove the machine after a crash at any point.
+// A provider knows nothing of peers or tokens. It gets a shell script to run on the machine, and keeps that off all
+// command lines, because it holds a secret. A machine is known by the name that the caller chose. So the caller can
+// persist the name first, and remove the machine after a crash at any point.
 //
-// Slurm's --clusters and $SLURM_CLUSTERS are remembered for squeue and scancel, and the user's SQUEUE_
-// and SCANCEL_ variables are ignored. While jobs stay queued, the pause between calls of squeue grows
-// from 5 seconds to a minute.
+// Slurm's --clusters and $SLURM_CLUSTERS are remembered for squeue and scancel, and the user's SQUEUE_ and SCANCEL_
+// variables are ignored. While jobs stay queued, the pause between calls of squeue grows from 5 seconds to a minute.
 package provider
 
 import (

@@ -1,2 +1,2 @@
-// Package runcmd has the commands that take a program: run, submit and vet.
+// Package runcmd implements the commands that take a program: run, submit and vet.
 package runcmd

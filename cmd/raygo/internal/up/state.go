@@ -1,10 +1,10 @@
-// Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the machines that
-// package autoscaler asks for. What it starts is first written down in a folder, so Down can end it all whatever has
-// happened to the autoscaler.
+// Package up runs the cluster of 'raygo up': a peer on this machine that has the cluster's key, and the machines
+// that package autoscaler asks for. Everything is recorded in a state directory before it is started, so Down can
+// stop it all even if the autoscaler has crashed.
 //
-// The autoscaler is the process that adds and removes machines (run.go). The cleaner is a second process that removes
-// rented machines if the autoscaler dies (cleaner.go). Apart from these, a [Step] makes a cluster of the nodes that one
-// srun has started.
+// The autoscaler is the process that adds and removes machines (run.go). The cleaner is a second process that
+// removes rented machines if the autoscaler dies (cleaner.go). Apart from these, a [Step] makes a cluster of the
+// nodes that one srun has started.
 package up
 
 import (

@@ -1,6 +1,5 @@
-// Command gen owns the writing of internal/network/wire/fast_gen.go: CBOR without reflection for the messages
-// that every remote task has. It reads their struct tags. Run it by
-// 'go generate ./internal/network/wire'.
+// Command gen generates internal/network/wire/fast_gen.go from struct tags. That file encodes and decodes the
+// messages of every remote task as CBOR, without reflection. Run 'go generate ./internal/network/wire'.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Package historytest owns a made-up book for the tests of packages that read one.
+// Package historytest provides a synthetic history for the tests of packages that read one.
 package historytest
 
 import (
