@@ -32,7 +32,7 @@ type author struct {
 	stage int
 	at    time.Duration
 
-	// unreserved makes gangs run without a placement group.
+	// unreserved draws barriers without a placement group, and beside a sick peer.
 	unreserved bool
 }
 
@@ -261,7 +261,13 @@ func (a *author) request(r *model.Request) int {
 	return a.add(Task{Class: len(a.Program.Classes) - 1})
 }
 
+// rendezvous submits tasks that wait for each other in a Get. They lend their CPUs, and so need no reservation.
 func (a *author) rendezvous() {
+	// They all resume before any retry starts, so the retries would be left with a sick peer for longer than the
+	// manual provides for.
+	if a.has(SickPeer) && !a.unreserved {
+		return
+	}
 	f, m := a.functionWith(oneCPU), &Meeting{Size: a.between(2, 40), Blocks: true}
 	for range m.Size {
 		a.Program.Tasks[a.call(f)].Meets = m
