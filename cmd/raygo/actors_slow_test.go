@@ -9,10 +9,12 @@ import (
 
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
 func TestActorsAreSeenFromAnyPeerAndAfterARestart(t *testing.T) {
+	testmode.OnlyLong(t)
 	c := peertest.Cluster(t, 2)
 	owner, other := c.Peer(0), c.Peer(1)
 	t.Setenv("RAYGO_ADDRESS", "unix://"+other.Ready.Socket)

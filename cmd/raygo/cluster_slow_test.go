@@ -10,6 +10,7 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/cli"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 	"github.com/raygo/raygo/sdk/p2p"
 )
@@ -59,6 +60,7 @@ func TestCommandsThroughABridge(t *testing.T) {
 // In a cluster of three all three could run a task that waits: the owner counts,
 // unless it could not run it.
 func TestExplainCountsTheOwnerAmongThePeers(t *testing.T) {
+	testmode.OnlyLong(t)
 	f := peersElsewhere(t, 2)
 	p, err := p2p.Start(t.Context(), p2p.Config{NumCPUs: 1, ObjectStoreMemory: 64 << 20, Bootstrap: f.Peers()[0].Addrs})
 	if err != nil {

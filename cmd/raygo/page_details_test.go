@@ -9,10 +9,12 @@ import (
 
 	"github.com/raygo/raygo/internal/rigs/browsertest"
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
 func TestThePageShowsObjectsOutputAndLongNames(t *testing.T) {
+	testmode.OnlyLong(t)
 	w := watch(t, 2, 0)
 	there := peertest.On(w.c.IDs()[1])
 	put, err := raygo.Put(w.ctx, make([]byte, 1<<20))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raygo/raygo/internal/rigs/browsertest"
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -23,6 +24,7 @@ func jobIs(name, state string) string {
 // The page says that its peer was killed, and goes on by itself when that is started again: with
 // what runs then, and with what ran before.
 func TestThePageGoesOnWhenItsPeerIsBack(t *testing.T) {
+	testmode.OnlyLong(t)
 	c := peertest.Cluster(t, 2)
 	other, own := c.Peer(0), c.Peer(1)
 	t.Setenv("XDG_RUNTIME_DIR", c.Dir())

@@ -16,6 +16,7 @@ import (
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/rigs/browsertest"
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -165,6 +166,7 @@ func outcomes[T any](ctx context.Context, refs []raygo.Ref[T]) (values, errs int
 }
 
 func TestThePageTellsRerunsFromFailures(t *testing.T) {
+	testmode.OnlyLong(t)
 	w := watch(t, 3, 0)
 	var refs []raygo.Ref[[]byte]
 	for i := range 6 {
@@ -198,6 +200,7 @@ func troubled(ctx context.Context, at raygo.Option) []raygo.Ref[int] {
 }
 
 func TestThePageTellsRetriesFromFailures(t *testing.T) {
+	testmode.OnlyLong(t)
 	w := watch(t, 3, 0)
 	gate := filepath.Join(t.TempDir(), "go")
 	refs := troubled(w.ctx, peertest.On(w.c.IDs()[1]))
@@ -253,6 +256,7 @@ func TestExecutorsTellRetriesFromFailuresWithoutTheOwner(t *testing.T) {
 }
 
 func TestPagesOfARunningJobHaveEachTaskOnce(t *testing.T) {
+	testmode.OnlyLong(t)
 	w := watch(t, 3, 0)
 	var want, got []string
 	var refs []raygo.Ref[int]

@@ -14,10 +14,12 @@ import (
 
 	"github.com/raygo/raygo/cmd/raygo/internal/up"
 	"github.com/raygo/raygo/internal/rigs/peertest"
+	"github.com/raygo/raygo/internal/testmode"
 )
 
 // The machines of this test are processes on loopback. A file stands for the bill of each.
 func TestMachinesAreRemovedAfterTheAutoscalerHasDied(t *testing.T) {
+	testmode.OnlyLong(t)
 	dir := home(t)
 	t.Setenv("PATH", filepath.Dir(peertest.Command(t))+":"+os.Getenv("PATH"))
 	start := []string{

@@ -68,7 +68,7 @@ var drillSample = []string{
 // Package drill has the invariants, and the flags that choose other drills.
 func TestDrills(t *testing.T) {
 	var sample []string
-	step := testmode.Size(4, 1) // a drill takes seconds, so the gate has every fourth
+	step := testmode.Size(8, 1) // a drill takes seconds, so the gate has every eighth
 	for i := 0; i < len(drillSample); i += step {
 		sample = append(sample, drillSample[i])
 	}
@@ -87,7 +87,7 @@ func TestDrillsWithTwoNeighbours(t *testing.T) {
 		"up-submitted,2-peers,everything,keys,power-off,at-follower,then-silence,then-at-all,1798611660012",
 	}
 	if !testmode.Long() {
-		sample = sample[:1]
+		sample = nil // Only those that the flags ask for.
 	}
 	runDrills(t, 2, sample)
 }

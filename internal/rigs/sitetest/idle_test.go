@@ -198,6 +198,7 @@ func TestARenewalReachesPeersWithIdleLinks(t *testing.T) {
 }
 
 func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
+	testmode.OnlyLong(t)
 	runLarge(t, func(s *site) {
 		s.Kill("p2")
 		s.allMeet()
@@ -215,6 +216,7 @@ func TestTheProvidersWordReachesPeersThatAreNoNeighbours(t *testing.T) {
 }
 
 func TestALongJobKeepsOnlyTheLinksThatItUses(t *testing.T) {
+	testmode.OnlyLong(t)
 	runLarge(t, func(s *site) {
 		ctx, _ := s.mustSession("p0")
 		s.usesEveryPeer(ctx, len(s.running))
@@ -247,6 +249,7 @@ func TestStatusSaysWhenNeighboursDisagree(t *testing.T) {
 
 // The cut peer has the job open, and nothing of it. Its owner ends their idle link on a rumour, and then the job.
 func TestAnIdleExecutorThatWasCutOffLearnsOfTheJobsEnd(t *testing.T) {
+	testmode.OnlyLong(t)
 	runLarge(t, func(s *site) {
 		ctx, session := s.mustSession("p0")
 		s.usesEveryPeer(ctx, len(s.running))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -113,6 +114,7 @@ func TestMediumValuesOutlastAPowerCut(t *testing.T) {
 }
 
 func TestAPeerThatMissedTheEndOfAJobDeletesItsValuesAfterAWeek(t *testing.T) {
+	testmode.OnlyLong(t)
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.cluster("second", "third", "fourth")
 		ctx, session := s.mustSession("first", raygo.Detached())

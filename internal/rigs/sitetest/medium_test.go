@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -169,6 +170,7 @@ func (s *site) traffic(at string, work func()) float64 {
 }
 
 func TestMediumResultsWithAKnownReaderGoAroundTheOwner(t *testing.T) {
+	testmode.OnlyLong(t)
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		for _, opts := range [][]raygo.InitOption{nil, {raygo.Detached()}} {
@@ -287,6 +289,7 @@ func TestAMediumResultThatTheDriverAwaitsTakesOneRoundTrip(t *testing.T) {
 
 // Each peer dies in the moment in which the program hears of its values.
 func TestMediumValuesOutlastTheirPeer(t *testing.T) {
+	testmode.OnlyLong(t)
 	runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 		s.cluster("second", "third")
 		check := func(ctx context.Context, name string, refs mediumRefs) {

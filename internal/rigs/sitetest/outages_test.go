@@ -12,6 +12,7 @@ import (
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
 	"github.com/raygo/raygo/internal/msg"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -51,6 +52,7 @@ func (s *site) submitCountOn(at, actorAt string) {
 
 // Links that end at once leave the least time for their return, and those through a relay need the most.
 func TestASubmittedProgramOutlastsAnOutageOfAlmostTheGracePeriod(t *testing.T) {
+	testmode.OnlyLong(t)
 	const outage = msg.DefaultGrace - 100*time.Millisecond
 	for name, suffer := range map[string]func(*site){
 		"its machine is cut off": func(s *site) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -27,6 +28,7 @@ func (*tally) nap(ctx context.Context) (int, error) {
 var tallyNap = raygo.Method0((*tally).nap)
 
 func TestPollingTheJobsWakesNoLink(t *testing.T) {
+	testmode.OnlyLong(t)
 	runRing(t, func(s *site) {
 		owners := s.idleLinksAt("first")
 		for _, at := range owners {
@@ -129,6 +131,7 @@ func askedOfFew[R any](s *site, q ipc.Query, rows int, stranger string, within .
 }
 
 func TestAJobAsksOnlyItsOwnPeersAboutItself(t *testing.T) {
+	testmode.OnlyLong(t)
 	runRing(t, func(s *site) {
 		// The key lets the peer without the job see as much as the job's own.
 		far := s.idleLinksAt("first")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -175,6 +176,7 @@ func TestAJobGoesOnByTheProvidersWord(t *testing.T) {
 }
 
 func TestAJobOfALargeClusterGoesOnThoughSomePeerIsAlwaysSilent(t *testing.T) {
+	testmode.OnlyLong(t)
 	runSite(t, hosts.Config{}, func(s *site) {
 		s.fullMesh = 4
 		s.cluster("b", "c", "d", "e", "f", "g", "h", "i", "j", "k")

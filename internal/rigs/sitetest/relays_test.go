@@ -15,6 +15,7 @@ import (
 
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -191,6 +192,7 @@ func (s *site) callsBesideTransfer(size int, rate float64) (share float64, longe
 }
 
 func TestARelayedTransferFillsTheLinkAndLetsCallsPass(t *testing.T) {
+	testmode.OnlyLong(t)
 	const rate, size = 10 << 20, 40 << 20
 	for name, uplink := range map[string]int64{"equal-links": rate, "fast-sender": 10 * rate} {
 		t.Run(name, func(t *testing.T) {
@@ -237,6 +239,7 @@ func TestASilentAddressDoesNotHideADeath(t *testing.T) {
 }
 
 func TestALargeClusterWithOneRelay(t *testing.T) {
+	testmode.OnlyLong(t)
 	for name, routers := range map[string]int{"a-router-each": *hiddenPeers, "two-routers": 2} {
 		t.Run(name, func(t *testing.T) {
 			runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
@@ -259,6 +262,7 @@ func TestALargeClusterWithOneRelay(t *testing.T) {
 }
 
 func TestALargeClusterReachesOneHiddenPeer(t *testing.T) {
+	testmode.OnlyLong(t)
 	runLarge(t, func(s *site) {
 		s.Hide("router", "hidden")
 		s.start("hidden", s.large())
@@ -272,6 +276,7 @@ func TestALargeClusterReachesOneHiddenPeer(t *testing.T) {
 }
 
 func TestALaptopUsesALargeClusterThroughOnePort(t *testing.T) {
+	testmode.OnlyLong(t)
 	runLarge(t, func(s *site) {
 		servers := s.names()
 		s.Peer("laptop")
@@ -355,6 +360,7 @@ func TestAnActorOutlastsARejectedLink(t *testing.T) {
 
 // Both orders run, since the peer with the lower ID opens the link.
 func TestAnActorOutlastsAFirewallThatAdmitsOnePeer(t *testing.T) {
+	testmode.OnlyLong(t)
 	for _, isCallerLower := range []bool{false, true} {
 		runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
 			s.cluster("a", "b", "c", "d", "e", "f")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -111,6 +112,7 @@ func TestAStreamThatCannotBeSentAgainIsLost(t *testing.T) {
 }
 
 func TestWhatCannotBeSentAgainIsLostAndNotReleased(t *testing.T) {
+	testmode.OnlyLong(t)
 	for why, away := range map[string]time.Duration{"MiB is not kept": 3 * time.Minute, "cut off": 13 * time.Minute} {
 		t.Run(why, func(t *testing.T) {
 			runSite(t, hosts.Config{}, func(s *site) {

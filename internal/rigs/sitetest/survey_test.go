@@ -13,6 +13,7 @@ import (
 
 	"github.com/raygo/raygo/internal/hosts"
 	"github.com/raygo/raygo/internal/ipc"
+	"github.com/raygo/raygo/internal/testmode"
 	"github.com/raygo/raygo/node"
 	raygo "github.com/raygo/raygo/sdk"
 )
@@ -78,6 +79,7 @@ func TestQuestionsToAllWakeNoLink(t *testing.T) {
 
 // A peer that is cut off hides none of those that are reached through it.
 func TestAQuestionToAllGoesAroundASilentPeer(t *testing.T) {
+	testmode.OnlyLong(t)
 	runRing(t, func(s *site) {
 		for _, silent := range s.names()[1:] {
 			s.Partition([]string{silent})

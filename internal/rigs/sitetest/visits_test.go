@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/raygo/raygo/internal/hosts"
+	"github.com/raygo/raygo/internal/testmode"
 	raygo "github.com/raygo/raygo/sdk"
 )
 
@@ -35,6 +36,7 @@ var (
 )
 
 func TestACallCountsOnceWhileItsCallerIsCutOffFromTheActorsJob(t *testing.T) {
+	testmode.OnlyLong(t)
 	cases := map[string]struct {
 		cutOff time.Duration
 		opts   []raygo.Option
