@@ -34,7 +34,7 @@ var (
 // measured is how many peers are measured at each size. They are those that join last.
 const measured = 3
 
-// TestScale measures what its cluster costs a peer, and prints the table of docs/reference/scale.md. One cluster
+// TestScale measures what its cluster costs a peer, and prints the figures of docs/reference/scale.md. One cluster
 // grows through all the sizes. Then it runs a job.
 func TestScale(t *testing.T) {
 	if *scaleSizes == "" {
