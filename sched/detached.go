@@ -227,6 +227,9 @@ func (h failoverHost) Yield(id model.JobID, to string, session *failover.Session
 	for _, p := range c.peerOrder {
 		p.forget(j)
 	}
+	for object := range j.own.Freeing() { // Only the next owner can have them deleted now.
+		session.StillHas(object)
+	}
 	j.own.Close()
 	for _, cl := range j.classes {
 		cl.own, cl.placed = nil, nil

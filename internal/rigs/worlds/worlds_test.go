@@ -155,6 +155,11 @@ func TestTwoNeighbours(t *testing.T) {
 	}
 }
 
+// In this world an owner is deposed while the deletion of an object waits for its log.
+func TestADeposedOwnerDeletesWhatItWasAboutToFree(t *testing.T) {
+	actorWorld(t, 1799515614003, world.Options{Medium: true})
+}
+
 // The same invariants hold for values of medium size, which get second copies and travel in pipelines.
 func TestMediumValues(t *testing.T) {
 	o := world.Options{Medium: true}

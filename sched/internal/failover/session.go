@@ -221,6 +221,9 @@ func sizeOf(message msg.Message) int {
 	return size
 }
 
+// StillHas says that the bytes of an object are here, although its former owner was about to delete them.
+func (s *Session) StillHas(id model.ObjectID) { s.objects[id] = struct{}{} }
+
 // Freed says that the bytes of an object are no longer here.
 func (s *Session) Freed(id model.ObjectID) { delete(s.objects, id) }
 

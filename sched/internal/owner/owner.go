@@ -2,6 +2,8 @@ package owner
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -111,6 +113,9 @@ type Owner struct {
 	// unfetched says, by object, when fetches of it began to fail: see inFetchGrace.
 	unfetched map[model.ObjectID]time.Time
 
+	// freeing counts, by object, the deletions at this peer that wait for the log.
+	freeing map[model.ObjectID]int
+
 	// uncommitted counts the checkpoints and visits of detached actors that the log has yet to commit. They
 	// outlive the program, so meanwhile even its own results wait.
 	uncommitted int
@@ -143,6 +148,7 @@ func (g *Owners) Own(state *job.State, term uint64, here *executor.Job, log Log)
 	o := &Owner{State: state, g: g, log: log, here: here, warnedRefusal: map[string]bool{}}
 	o.full, o.links, o.absent = map[model.ProcID][]model.TaskID{}, map[string]uint64{}, map[string]bool{}
 	o.unfetched, o.lasting = map[model.ObjectID]time.Time{}, map[model.ProcID]bool{}
+	o.freeing = map[model.ObjectID]int{}
 	o.copies = copies{o: o, g: g, orders: map[model.ObjectID]*order{}, saves: newSaves(o)}
 	o.copies.staged = map[model.TaskID]map[model.ObjectID]bool{}
 	o.backups, o.backlog = newBackups(o), newBacklog()
@@ -357,12 +363,28 @@ func (o *Owner) free(f job.Free) {
 		o.g.host.Free(f.Peer, f.Object)
 		return
 	}
+	o.countFreeing(f, 1)
 	o.log.Hold(func() {
+		o.countFreeing(f, -1)
 		if !o.ended && !o.countsOn(f.Peer, f.Object) {
 			o.g.host.Free(f.Peer, f.Object)
 		}
 	})
 }
+
+func (o *Owner) countFreeing(f job.Free, change int) {
+	if f.Peer != o.g.cfg.Self {
+		return
+	}
+	o.freeing[f.Object] += change
+	if o.freeing[f.Object] == 0 {
+		delete(o.freeing, f.Object)
+	}
+}
+
+// Freeing yields, in any order, the objects whose deletion at this peer waits for the log. State no longer lists
+// those copies, but their bytes are still here.
+func (o *Owner) Freeing() iter.Seq[model.ObjectID] { return maps.Keys(o.freeing) }
 
 // after calls do after d, unless the owner has ended by then.
 func (o *Owner) after(d time.Duration, do func()) {
