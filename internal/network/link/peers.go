@@ -103,12 +103,7 @@ func (e *entry) idle(now time.Time, age time.Duration) bool {
 }
 
 // allowHandshake counts an inbound handshake and reports whether it is within the rate limit.
-func (e *entry) allowHandshake(now time.Time) bool {
-	if !e.shakes.AllowN(now, 1) {
-		return false
-	}
-	return true
-}
+func (e *entry) allowHandshake(now time.Time) bool { return e.shakes.AllowN(now, 1) }
 
 // retryPause is how long to wait after so many failures. It has jitter, so that peers do not dial in step.
 func retryPause(bounds [2]time.Duration, failures int) time.Duration {

@@ -19,7 +19,7 @@
 // The mesh reports its observations to the presence table. It reads the table to list peers and to redial the
 // unreachable ones (presence.go).
 //
-// Each peer monitors its linked peers independently (package gossip). If one goes silent, it sends pings. It then
+// Each peer monitors its linked peers independently (package gossip). It pings a peer that goes silent. It then
 // suspects the peer and asks three others, which can delay the verdict if they still hear from it. A peer whose link
 // broke has 1.5 s to reconnect. After that it is suspect, but still waited for. Goodbyes and death notices are also
 // forwarded from peer to peer (notices.go).
