@@ -192,6 +192,9 @@ func (t *Table) NewJob(h *ipc.Hello, sent *os.File, pid, uid int) (*Job, error) 
 	}
 	j.included = j.includedIn(prog)
 	j.keepProgram()
+	if j.Detached { // A log without its program could not be resumed, so the program is stored first.
+		j.ProgramName(t.Loop.Context())
+	}
 	return j, nil
 }
 

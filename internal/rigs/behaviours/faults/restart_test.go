@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -97,6 +96,22 @@ func TestADrainWaitsUntilTheProgramHasMoved(t *testing.T) {
 	}
 }
 
+func TestADetachedJobResumesAfterAKillRightAtItsStart(t *testing.T) {
+	t.Parallel()
+	c := peertest.Cluster(t, 1)
+	ctx, s := c.Peer(0).Session(t, raygo.Detached())
+	var jobs ipc.Rows[ipc.JobRow]
+	c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs}, &jobs)
+	if len(jobs.Rows) != 1 || jobs.Rows[0].CID == "" {
+		t.Fatalf("the job has begun before its program is stored: %+v", jobs.Rows)
+	}
+	peertest.Await(ctx, t, square.Remote(ctx, 1))
+	c.Peer(0).Kill()
+	c.Peer(0).Start()
+	ctx, _ = c.Peer(0).Session(t, raygo.Attach(s.JobID()))
+	peertest.Await(ctx, t, square.Remote(ctx, 3))
+}
+
 // behaviour 144: the job waits and says so, and its log has all that it answers afterwards.
 func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
 	t.Parallel()
@@ -123,12 +138,6 @@ func TestADetachedJobOutlivesAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	job := s.JobID()
-	// Without its program the job could not go on, and each session would wait for minutes to leave it.
-	peertest.Eventually(t, "the program is on disk", func() bool {
-		var jobs ipc.Rows[ipc.JobRow]
-		c.Peer(0).Ask(&ipc.Query{Op: ipc.QueryJobs}, &jobs)
-		return slices.ContainsFunc(jobs.Rows, func(r ipc.JobRow) bool { return r.JobID == job && r.CID != "" })
-	})
 	c.Peer(0).Kill()
 	c.Peer(0).Start()
 	ctx, _ = c.Peer(0).Session(t, raygo.Attach(job))
