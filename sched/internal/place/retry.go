@@ -20,7 +20,8 @@ import (
 //     each failure at p, so that a task with many retries does not spin at a broken peer.
 //  2. Locality. The task has not failed at p, but its inputs would take long to move there, and a peer at which it
 //     has failed is healthy. A last attempt is exempt.
-//  3. A last attempt waits up to lastAttemptWait for a less tried peer, even if that peer is busy.
+//  3. A last attempt waits up to lastAttemptWait for a less tried peer, even if that peer is busy. It does not
+//     wait for a peer that rule 4 excludes, or the two rules together would leave it no peer.
 //  4. A last attempt does not go to p while a healthier peer runs the same function (health.go).
 //
 // Rules 1 and 2 are heuristics, which idle.go overrides. Rules 3 and 4 hold even if p stays idle.
@@ -146,7 +147,7 @@ func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
 			limit += idleMost
 		}
 		waited := min(cl.age(t), cl.pl.step.Now.Sub(q.backAt))
-		return isLessTried(q.id) && waited < limit
+		return isLessTried(q.id) && waited < limit && !cl.runsAtHealthierPeer(t, q)
 	})
 }
 
