@@ -18,7 +18,8 @@ describe python-long 'sdk/python: tests on the oldest Python, and the long tests
 step_python-long() {
   local oldest failed=0 PYTEST_LIMIT=4h
   build_wheel
-  python_tests "$UV" "${PYTHONS[0]}" "$TMP/oldest" --ignore=tests/test_{examples,go,notebook}.py >"$TMP/oldest.log" 2>&1 &
+  python_tests "$UV" "${PYTHONS[0]}" "$TMP/oldest" -m '' --ignore=tests/test_{examples,go,notebook}.py \
+    >"$TMP/oldest.log" 2>&1 &
   oldest=$!
   python_tests "$UV" "${PYTHONS[-1]}" "$TMP/long" -m long &
   wait $! || (($? == 5)) || failed=1 # 5: no test has the mark
