@@ -41,7 +41,10 @@ const helpExamples = `  # two CPUs, 2 GiB of objects, and a custom resource that
   raygo-peer --config peer.yaml
 
   # a second peer on this machine, with a directory and a socket of its own
-  raygo-peer --data-dir /tmp/two --socket /tmp/two.sock --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3…`
+  raygo-peer --data-dir /tmp/two --socket /tmp/two.sock --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3…
+
+  # check this machine's setup
+  raygo-peer doctor`
 
 // newCommand returns the root command. started reports whether its flags and arguments were
 // accepted.
