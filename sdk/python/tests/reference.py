@@ -20,8 +20,9 @@ The functions and classes of the package `raygo`, each under the first module th
 [the guide](../learn/python.md), or with [what differs from Ray](ray-compatibility.md). Only `help()` describes the
 names that are deprecated, do nothing or serve libraries.
 
-A signature omits a parameter's type if the text or the default value shows it, and omits `| None` if the default is
-`None`. A subclass without a signature has the parameters of its base, and `(...)` repeats the previous ones."""
+A signature omits a parameter's type if the text or the default value shows it, or if the same list has already given
+it. It omits `| None` if the default is `None`. A subclass without a signature has the parameters of its base, and
+`(...)` repeats the previous ones."""
 WIDTH = 120
 
 # These are for libraries, or deprecated, or do nothing. New programs do not use them, so the page leaves them out.
@@ -53,6 +54,19 @@ NOT_CONSTRUCTED = (
     "ObjectRefGenerator",
     "RemoteFunction",
 )
+
+# For each class, a sentence that describes several members, and their names. They share one item without signatures.
+SUMMED_UP = {
+    "Pool": (
+        "As in `multiprocessing.Pool`.",
+        "apply apply_async close join map map_async starmap starmap_async terminate",
+    ),
+    "Queue": ("As in `queue.Queue`.", "empty full get get_nowait put put_nowait qsize"),
+    "RuntimeEnv": (
+        "Return or test the field of that name.",
+        "env_vars has_conda has_pip has_uv has_working_dir preload_modules py_executable py_modules working_dir",
+    ),
+}
 UNINFORMATIVE = ("Any", "object", "None")
 LITERAL_TYPES = ("bool", "int", "float", "str")
 
@@ -180,13 +194,25 @@ def result(function: griffe.Function) -> str:
     return f" -> {annotation}" if annotation else ""
 
 
-def signature(name: str, thing: griffe.Object, homes: dict[str, str]) -> str:
+def without_known_types(taken: list[str], types: dict[str, str]) -> str:
+    """Parameters, each with its type only if that is not the last one for its name. `types` remembers those."""
+    words = []
+    for word in taken:
+        typed, _, default = word.partition(" = ")
+        name, _, annotation = typed.partition(": ")
+        is_known = annotation and types.get(name) == annotation
+        words.append(f"{name}={default}".removesuffix("=") if is_known else word)
+        types[name] = annotation
+    return ", ".join(words)
+
+
+def signature(name: str, thing: griffe.Object, homes: dict[str, str], types: dict[str, str]) -> str:
     if thing.is_attribute:
         return f"{name}: {type_text(thing.annotation)}".removesuffix(": ")
     if thing.is_class:
-        return f"{name}({', '.join(constructor(thing, homes))})".removesuffix("()")
+        return f"{name}({without_known_types(constructor(thing, homes), types)})".removesuffix("()")
     prefix = "async " if "async" in thing.labels else ""
-    return f"{prefix}{name}({', '.join(parameters(thing))}){result(thing)}"
+    return f"{prefix}{name}({without_known_types(parameters(thing), types)}){result(thing)}"
 
 
 def wrap(text: str, indent: str) -> str:
@@ -222,10 +248,15 @@ def item(head: str, text: str) -> str:
 def items(things: Named, homes: dict[str, str]) -> str:
     """A list. Things with the same text share an item, and a long list of parameters is not repeated."""
     previous: list[str] = []
+    types: dict[str, str] = {}
     heads: dict[str, list[str]] = {}
     for path, thing in things.items():
         name = last_name(path)
-        head = f"`{signature(name, thing, homes)}`"
+        summary, names = SUMMED_UP.get(thing.parent.name, ("", ""))
+        if name in names.split():
+            heads.setdefault(summary, []).append(f"`{name}()`")
+            continue
+        head = f"`{signature(name, thing, homes, types)}`"
         taken = parameters(thing) if thing.is_function else []
         if len(taken) >= 4 and taken == previous:
             head = f"`{name}(...){result(thing)}`"
@@ -244,7 +275,7 @@ def base_name(thing: griffe.Object, homes: dict[str, str]) -> str:
 def section(path: str, thing: griffe.Object, homes: dict[str, str]) -> Iterator[str]:
     yield f"### {path}"
     if thing.is_function or constructor(thing, homes):
-        yield wrap(f"`{signature(last_name(path), thing, homes)}`", "")
+        yield wrap(f"`{signature(last_name(path), thing, homes, {})}`", "")
     yield prose(thing)
     if base := base_name(thing, homes):
         yield f"A subclass of `{base}`."

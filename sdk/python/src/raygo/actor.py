@@ -359,15 +359,13 @@ def method(function: Any = None, /, *, read_only: bool = False, **options: Any) 
     """Set the options of an actor's method. `actor.method.options(...)` changes them for one call.
 
     Args:
-        num_returns: As for `remote`.
+        num_returns, enable_task_events, allow_changed_items: As for `remote`.
         read_only: It does not change the actor, so no checkpoint is saved for it. Not for `options`.
         concurrency_group: One of the class's `concurrency_groups`.
         max_task_retries: Overrides the actor's.
         retry_exceptions: True, or a list of classes, to use those retries after such exceptions too.
         timeout: Seconds from the call until `get` raises TaskTimeoutError. The call is cancelled then.
         name: The call's name in logs and lists. Only for `options`.
-        enable_task_events: False keeps the calls out of lists and timelines.
-        allow_changed_items: True lets a generator yield other items when it runs again. By default it fails.
         _generator_backpressure_num_objects: How many items a generator may run ahead; by default there is no limit.
     """
 
@@ -420,11 +418,8 @@ def kill(actor: object, *, no_restart: bool = True) -> None:
 def upgrade(actor: object, actor_class: Any, *, keep: Iterable[str] = (), drop: Iterable[str] = ()) -> ActorHandle[Any]:
     """Restart an actor that has checkpoints on a class of this program, and return a handle with its methods.
 
-    The new class loads the saved state without running `__init__`. The actor gets this program's modules and the
-    `runtime_env` of `actor_class`, and keeps its name, its handles and its other options.
-
-    The upgrade is refused if the state contains old code, such as a lambda or a changed global. Pass the names from
-    that error to `keep`, which leaves them as saved, or to `drop`, which resets a variable and deletes a field.
+    The actor gets the `runtime_env` of `actor_class`. `keep` and `drop` name old code in the state, such as a lambda or
+    a changed global, which would otherwise be refused. See docs/learn/checkpoints.md.
 
     Raises RaySystemError if the actor has no checkpoints, or the new code cannot load the state. The actor then
     continues with its old code.

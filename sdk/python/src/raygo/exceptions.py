@@ -28,8 +28,7 @@ class RayTaskError(RayError):
     - Fields of more than 4 MiB after compression arrive only while the worker lives, for its last 32 such
       exceptions.
     - A field named `cause` is `error.cause.cause`.
-    - A class that the caller cannot import becomes an `UnserializableException` with the nearest base class that it
-      can.
+    - A class that the caller cannot import becomes an `UnserializableException`.
     - `StopIteration` becomes a `RuntimeError`, so that it cannot end the caller's loop.
     - `KeyboardInterrupt` becomes a `TaskCancelledError`, and `SystemExit` a `WorkerCrashedError` after the retries.
 

@@ -361,14 +361,11 @@ def init(
 ) -> RayContext:
     """Connect to a peer and start a job. The first call, `put` or `get` does this automatically, with defaults.
 
-    If the peer dies, unfinished calls fail with NodeDiedError. The next call begins a new job.
-
     Args:
         address: unix:///path of a peer's socket, or the multiaddr or host:port of a peer on another machine.
             ray://HOST is the cluster of that host, if this machine has joined it or has its $RAY_AUTH_TOKEN.
             "auto" is this user's peer, else the cluster that this machine has joined.
-            "local" is a private peer, which ends with this program. Other machines can join it only if
-            $RAY_AUTH_TOKEN or $RAY_AUTH_TOKEN_PATH is set: the result's "gcs_address" then says where.
+            "local" is a private peer, which ends with this program.
             The default is $RAYGO_ADDRESS, else $RAY_ADDRESS, else this user's peer if one runs, else a
             private one.
             With the default or "auto", a line on stderr names the peer, unless RAYGO_HINTS=off.

@@ -20,8 +20,8 @@ Locations = dict[ObjectRef[Any], dict[str, Any]]
 def get_object_locations(obj_refs: Sequence[ObjectRef[Any]], timeout_ms: int = -1) -> Locations:
     """Say, for each ref, which peers have its value. This neither waits for the value nor fetches it.
 
-    A location has "node_ids", "object_size" in bytes, and "did_spill". A value of up to 8 KiB is at the peer
-    that owns the job. One that is not there yet has no peers, and the size None.
+    A location has "node_ids", "object_size" in bytes, and "did_spill". A value that is not there yet has no peers,
+    and the size None.
 
     Raises RuntimeError without a job, and GetTimeoutError if the peers take longer than `timeout_ms` to answer.
     """
