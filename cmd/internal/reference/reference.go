@@ -17,6 +17,14 @@ import (
 
 var update = flag.Bool("update-reference", false, "write the command's page in docs/reference")
 
+// guides maps a command to the page that shows its examples, which the command's section then does not repeat.
+var guides = map[string]string{
+	"raygo":        "[Debugging](../cluster/debugging.md) and [Observing](../cluster/observing.md)",
+	"raygo exec":   "[Shell commands](../learn/shell.md)",
+	"raygo submit": "[Submitted jobs](../learn/jobs.md)",
+	"raygo up":     "[A cluster in one command](../cluster/up.md)",
+}
+
 // Check fails the test unless the command's page in docs/reference equals the one that is generated
 // from its help. With -update-reference it writes the page first. The test must run in cmd/NAME.
 func Check(t *testing.T, root *cobra.Command) {
@@ -47,10 +55,14 @@ func write(page *strings.Builder, cmd *cobra.Command, shownBy map[string]string)
 	if usage := strings.TrimSuffix(cmd.UseLine(), " [flags]"); usage != cmd.CommandPath() {
 		text = usage + "\n\n" + text
 	}
-	if cmd.Example != "" {
+	guide, hasGuide := guides[cmd.CommandPath()]
+	if cmd.Example != "" && !hasGuide {
 		text += "\n\nExamples:\n" + cmd.Example
 	}
 	fmt.Fprintf(page, "\n%s %s\n\n```text\n%s\n```\n", level, cmd.CommandPath(), text)
+	if hasGuide {
+		fmt.Fprintf(page, "\nFor examples, see %s.\n", guide)
+	}
 	if flags := cmd.LocalFlags(); flags.HasAvailableFlags() {
 		page.WriteString("\n| flag | meaning |\n|---|---|\n")
 		flags.VisitAll(func(f *pflag.Flag) { writeFlag(page, cmd, f, shownBy) })
