@@ -122,7 +122,10 @@ func TestMetrics(t *testing.T) {
 // diagnostic matches the metrics of mechanisms that an operator cannot influence.
 var diagnostic = regexp.MustCompile(`^raygo_(dht_|topic_|survey|rumours|job_accounts|held_|late_notices|routes|` +
 	`private_records|probe_|placement_transfers|equal_argument_|object_(checked|connections)|debugger_|` +
-	`link_(dials|frames|inline)|links_(opened|woken)|member_deny_list_epoch|members_known|job_archives)`)
+	`link_(dials|frames|inline)|links_(opened|woken)|member_deny_list_epoch|members_known|job_archives|` +
+	`actor_(callers_held|upgrade_requests)|awaited_peers|directory_requests|fetches_waiting|link_(queued|refusals)|` +
+	`links_resting|presence|relay_window|values_exposed|worker_(templates|forks)|history_dropped|peer_requests_|` +
+	`peers_refused_dead|scheduler_limits|strangers_)`)
 
 // tables is the generated part of the page: a table for each type, and then the names of the diagnostic metrics.
 func tables(all map[string]*family) string {
