@@ -9,7 +9,7 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// The figures in this file are those of docs/reference/limits.md.
+// The figures in this file are those in the comment of package private.
 
 func (k *talk) wantReached(s *site, bound msg.Bound) {
 	k.t.Helper()

@@ -4,6 +4,34 @@
 // Data that users have stored with any release must open without loss, either directly or through a tested
 // migration. Only cached results may be computed again.
 //
+// # Stored files
+//
+// This lists each file of a data directory, its version if that is not 1, and what a peer does with a newer one.
+//
+//	detached/JOB.log            has rules 2 (job.Rules) in its first entry; the peer reports the job as unusable
+//	detached/JOB.objects/*      the object is left to other peers
+//	detached/JOB.secrets        the peer runs no task of the job
+//	cache/*/*                   each folder has a description in "about"; the call runs again
+//	files/JOB-*/record          version 2, also under kept; the job's files are ignored
+//	files/JOB/manifest, data    the files of a job of release 0.3.0; they are ignored
+//	directory/CLUSTER/*.log     the layout of a job's log; requests are forwarded to other peers
+//	history/*                   the version is in history/format; no history is written to disk
+//	past/RUN/history, logs      as history; commands list no jobs of private peers
+//	peers.json, listen.json     the values are ignored
+//	hidden.json                 the peer warns that it hides fewer paths
+//	keys/peer.key               the peer does not start, as with a newer cluster key
+//	keys/cluster/certificate    version 2 if it names a token or lasts over 90 days; the peer does not start
+//	keys/cluster/*              denied, denied-also, admission and invites; the file is rejected
+//	up/HOST/state.json          has a field "version"; raygo up and raygo down reject it
+//	up/HOST/drained/N           an empty file that marks SSH host number N as drained
+//	ray/PEER.json               has a field "version"; the ray command skips it
+//	ray/deleted-jobs            one ID in each line
+//
+// The name registry has two files: 01….log lists the voters and is on every peer, and 02….log has the names, keys and
+// values and is only on voters. A checkpoint in a job's log is a Python pickle, or one byte followed by the output of
+// Go's MarshalBinary. A scheduler recording begins with "# raygo recording" and transcript.Version, and a newer one
+// cannot be replayed.
+//
 // # Changing a format
 //
 //   - A field of a CBOR record: add it under a new key. Never reuse a key. Some types of the protocols are stored

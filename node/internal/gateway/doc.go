@@ -21,7 +21,8 @@
 //
 // A proxy serves one process and one actor. It submits calls in the order in which they reach it. If it loses its
 // connection to the actor's job, the calls in flight fail. If the actor has checkpoints, the proxy resends them
-// instead, and that job deduplicates them. docs/reference/limits.md lists the limits of deduplication.
+// instead, and that job deduplicates them. It does so for up to 16,384 calling processes, and remembers each until ten
+// minutes after it disconnects.
 //
 // # What the caller sees
 //

@@ -10,6 +10,9 @@
 // The [Book] is in memory, and all its tables are bounded. The oldest records are evicted first, but a running job
 // keeps a reserve that other jobs cannot evict. Counts ([Tally]) stay exact after their attempts are evicted. An
 // [Archiver] copies the book to disk in the background (archive.go), so that it survives a restart.
+//
+// Besides attempts and dead actors, a book keeps 50,000 spans, 20,000 waits, 20,000 transfers, 10,000 placement groups
+// of ended jobs and 256 dead workers. The reserve that running jobs share is about a tenth more.
 package history
 
 import (

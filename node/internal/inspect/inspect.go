@@ -9,6 +9,9 @@
 // In the background, the package samples the activity of jobs (sample.go), collects the samples for the jobs that
 // this peer owns (accounts.go), and diagnoses why they wait (stalls.go, holdings.go).
 //
+// A list buffers 20,000 rows, or twice its limit, and beyond that its total may count a row twice (gather.go). A peer
+// reports up to 100,000 objects as spilled (spilled.go). It serves 8,192 followed logs, and 256 for any one peer.
+//
 // Long scans release the peer's mutex periodically (scan.go), so a query never stalls scheduling.
 package inspect
 

@@ -31,7 +31,9 @@
 // It then continues as an executor (handover.go).
 //
 // In an election, the followers replace an unreachable owner. If the job can continue without the owner's machine,
-// they do so once it is suspect (early.go), and otherwise once it is declared dead.
+// they do so once it is suspect (early.go), and otherwise once it is declared dead. They also wait for that if the log
+// has fewer than three voters, or after three early elections in five minutes, because machines that stall in turns
+// would keep moving the job.
 //
 // In both cases the new leader takes over the job and sends Owns to the executors, which rejoin (takeover.go). It
 // places ready tasks at once. Until all executors have rejoined, it cannot confirm that a cancelled task runs

@@ -85,6 +85,13 @@
 //   - It is the task's last attempt, and it waits for a healthier peer (docs/reference/failures.md).
 //   - A declared limit, a reservation for a larger task or a shortage of memory excludes the task.
 //
+// # Faulty peers
+//
+// A peer at which a function fails always has free capacity, so it could use up the retries of a whole batch. Once
+// three different calls have failed there in a row, it gets no last attempts of the function while a healthy peer runs
+// it. Once one of those calls succeeds elsewhere, the peer is paused for the function, for up to 30 s at a time, until
+// a call succeeds there (health.go).
+//
 // # Acquiring slots
 //
 //   - A task starts locally, without a message, if its inputs are here and half of the CPUs stay free (turn.go).

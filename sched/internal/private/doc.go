@@ -45,9 +45,11 @@
 // Limits:
 //
 //   - Unfinished calls and mailboxes: when a table or a route is full, calls go to the owner, which halts the
-//     caller. A route has no window, so a crash can interrupt all its calls.
-//   - Bytes of values: beyond maxCarried, medium values stay in object stores (medium.go). The owner accepts
-//     everything that is published. If that exceeds its budget, it disables further private calls (msg.Limits).
+//     caller. A job's table holds 131,072 calls and small values, with 64 MiB. A process has up to 4,096 routes, each
+//     with 4,096 unanswered calls and 16 MiB. A route has no window, so a crash can interrupt all its calls.
+//   - Bytes of values: beyond 28 MiB of one class's results at a process, or 8 MiB of arguments in a table, medium
+//     values stay in object stores (medium.go). The owner accepts everything that is published. If that exceeds its
+//     budget, it disables further private calls (msg.Limits).
 //   - Equal arguments: a repeated argument is stored if it would cross the network or accumulate, so its call goes
 //     to the owner.
 //   - A function's concurrency limit, and placement timeouts: such calls are never private.
