@@ -87,14 +87,15 @@ func backdate(root *os.Root, file, as string) (stamp, error) {
 // NoteUnpacked is for the peer. It records that the files in draft, which is about to be renamed to dir, came with
 // the program. They go with the job unless it changes them. root is the job's directory.
 func NoteUnpacked(root *os.Root, draft, dir string) error {
-	names, err := namesIn(root, draft)
+	d, err := openDir(root, draft)
 	if err != nil {
 		return err
 	}
+	defer d.Close()
 	var all []stamp
-	for _, name := range names {
+	for _, name := range d.names {
 		file, as := path.Join(draft, name), path.Join(dir, name)
-		info, err := root.Lstat(file)
+		info, err := d.Lstat(name)
 		switch {
 		case err != nil, classOf(as) == scratch:
 		case info.IsDir():

@@ -90,25 +90,38 @@ func (t *tree) isVirtualEnv(dir string) bool {
 	if path.Base(dir) == ".venv" {
 		return true
 	}
-	names, err := namesIn(t.root, dir)
-	return err == nil && !slices.ContainsFunc(names, func(name string) bool {
-		return !slices.Contains(ofVirtualEnv, name)
-	})
+	d, err := openDir(t.root, dir)
+	if err != nil {
+		return false
+	}
+	defer d.Close()
+	return !slices.ContainsFunc(d.names, func(name string) bool { return !slices.Contains(ofVirtualEnv, name) })
 }
 
-// namesIn lists a directory in order. Package fs would refuse names that are not UTF-8.
-func namesIn(root *os.Root, dir string) ([]string, error) {
+// A directory is open, with its names in order. A file is looked up in it with one system call, where the tree's root
+// would need two more for each directory on the way.
+type directory struct {
+	*os.Root
+	names []string
+}
+
+// openDir opens and lists a directory. Package fs would refuse names that are not UTF-8.
+func openDir(root *os.Root, dir string) (directory, error) {
 	if len(dir) > maxPath {
-		return nil, syscall.ENAMETOOLONG
+		return directory{}, syscall.ENAMETOOLONG
 	}
 	f, err := root.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
-		return nil, err
+		return directory{}, err
 	}
 	defer f.Close()
 	names, err := f.Readdirnames(0)
+	if err != nil {
+		return directory{}, err
+	}
 	slices.Sort(names)
-	return names, err
+	opened, err := root.OpenRoot(dir + "/.") // without the dot, this would block if a named pipe had taken its place
+	return directory{opened, names}, err
 }
 
 // entries yields the written files in a fixed order, from the one that follows the path after.
@@ -118,18 +131,19 @@ func (t *tree) entries(after string) iter.Seq[ipc.FileEntry] {
 
 // walk is entries for one directory, to which after is relative. It reports whether to go on.
 func (t *tree) walk(dir, after string, yield func(ipc.FileEntry) bool) bool {
-	names, err := namesIn(t.root, dir)
+	d, err := openDir(t.root, dir)
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist) || yield(ipc.FileEntry{Path: dir, Unreadable: err.Error()})
 	}
+	defer d.Close()
 	last, below, _ := strings.Cut(after, "/")
-	for _, name := range names {
+	for _, name := range d.names {
 		more := true
 		switch {
 		case name > last:
-			more = t.visit(path.Join(dir, name), "", yield)
+			more = t.visit(d, path.Join(dir, name), "", yield)
 		case name == last && below != "":
-			more = t.visit(path.Join(dir, name), below, yield)
+			more = t.visit(d, path.Join(dir, name), below, yield)
 		}
 		if !more {
 			return false
@@ -138,11 +152,11 @@ func (t *tree) walk(dir, after string, yield func(ipc.FileEntry) bool) bool {
 	return true
 }
 
-func (t *tree) visit(file, after string, yield func(ipc.FileEntry) bool) bool {
+func (t *tree) visit(parent directory, file, after string, yield func(ipc.FileEntry) bool) bool {
 	if classOf(file) != written {
 		return true
 	}
-	info, err := t.root.Lstat(file)
+	info, err := parent.Lstat(path.Base(file))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return true
@@ -198,10 +212,14 @@ func RemoveGiven(jobDir, dir string) error {
 
 // tidy removes the scratch files below dir, and the directories that are empty then. What it cannot look at stays.
 func (t *tree) tidy(dir string) (failed error) {
-	names, _ := namesIn(t.root, dir)
-	for _, name := range names {
+	d, err := openDir(t.root, dir)
+	if err != nil {
+		return nil
+	}
+	defer d.Close()
+	for _, name := range d.names {
 		file := path.Join(dir, name)
-		info, err := t.root.Lstat(file)
+		info, err := d.Lstat(name)
 		switch {
 		case err != nil, file == givenByPeer, file == givenByWorker:
 		case t.classOf(file, info) == scratch:
@@ -247,8 +265,12 @@ func makeWritable(root *os.Root, dir string) {
 		return
 	}
 	_ = root.Chmod(dir, 0o700)
-	names, _ := namesIn(root, dir)
-	for _, name := range names {
+	d, err := openDir(root, dir)
+	if err != nil {
+		return
+	}
+	defer d.Close()
+	for _, name := range d.names {
 		makeWritable(root, path.Join(dir, name))
 	}
 }
