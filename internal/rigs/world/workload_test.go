@@ -186,6 +186,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"the only healthy peer's last call has failed": unreserved(1799080004086, AllTraits),
 		"that peer has failed a few calls in a row":    unreserved(1799080001542, AllTraits),
 		"only failing peers are left untried":          DrawWorkload(1799516177102, AllTraits),
+		"unlimited retries at a broken peer":           DrawWorkload(1799515118524, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)

@@ -26,8 +26,6 @@ import (
 //
 // Rules 1 and 2 are heuristics, which idle.go overrides. Rules 3 and 4 hold even if p stays idle.
 const (
-	// maxRetryBackoff caps the wait of rule 1.
-	maxRetryBackoff = time.Second
 	// lastAttemptWait is the wait of rule 3.
 	lastAttemptWait = 30 * time.Second
 
@@ -102,10 +100,11 @@ func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	}
 }
 
-// retryBackoff is how long rule 1 keeps a retry from a peer at which it has failed this many times.
+// retryBackoff is how long rule 1 keeps a retry from a peer at which it has failed this many times. It grows
+// up to idleMost, after which idle.go would override it.
 func retryBackoff(t *ready.Ticket, failures int) time.Duration {
 	const maxDoublings = 16 // keeps the shift from overflowing
-	return min(t.Failures.BidTime<<min(failures-1, maxDoublings), maxRetryBackoff)
+	return min(t.Failures.BidTime<<min(failures-1, maxDoublings), idleMost)
 }
 
 // hasPeer reports whether any peer that satisfies match could run the class, and has not refused it.
