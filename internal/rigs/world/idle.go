@@ -17,6 +17,8 @@ const (
 	errorsRepeat = 3
 	// lastAttemptWait is how long the manual lets a last attempt wait for a less tried peer.
 	lastAttemptWait = 30 * time.Second
+	// firstBackoff bounds how long a retry avoids a peer after one failure there. It doubles up to lastAttemptWait.
+	firstBackoff = 250 * time.Millisecond
 )
 
 // idleness is how long a peer has had room for a waiting class, and has started nothing.
@@ -53,7 +55,10 @@ func (l *invariants) idleCPUs() (isWithheld bool) {
 		x, known := before[k]
 		saves := j.savesLastAttempt(class, k.peer)
 		isWithheld = isWithheld || saves
-		if !known || x.starts != k.peer.starts || saves {
+		if w.isRecovering() {
+			return
+		}
+		if !known || x.starts != k.peer.starts || saves || j.backsOff(class, k.peer) {
 			x = idleness{since: w.now, starts: k.peer.starts}
 		}
 		l.idle[k] = x
@@ -103,6 +108,24 @@ func (j *Job) savesLastAttempt(class int, p *Peer) bool {
 	return false
 }
 
+// failures is how often a task has failed at each peer, and when it last failed anywhere.
+type failures struct {
+	at     map[*Peer]int
+	latest time.Duration
+}
+
+// backsOff reports whether a task of a class may still avoid a peer at which it has failed again and again.
+func (j *Job) backsOff(class int, p *Peer) bool {
+	const maxDoublings = 16
+	for i, f := range j.failures {
+		if n := f.at[p]; n > errorsRepeat && j.Program.Tasks[i].Class == class && !j.nodes[i].done &&
+			j.w.now-f.latest < min(firstBackoff<<min(n-1, maxDoublings), lastAttemptWait) {
+			return true
+		}
+	}
+	return false
+}
+
 func (j *Job) runsElsewhere(class int, p *Peer) bool {
 	for _, other := range j.w.peers {
 		if other == p {
@@ -120,7 +143,7 @@ func (j *Job) runsElsewhere(class int, p *Peer) bool {
 	return false
 }
 
-// countOutcome keeps Peer.failures, Peer.endedAt and Job.lastAttempts up to date.
+// countOutcome keeps Peer.failures, Peer.endedAt, Job.failures and Job.lastAttempts up to date.
 func (r *run) countOutcome(status model.Status) {
 	j := r.k.job
 	key := classKey{j.ID, r.task.Class}
@@ -130,6 +153,11 @@ func (r *run) countOutcome(status model.Status) {
 		delete(r.k.p.failures, key)
 	case model.StatusRetry:
 		r.k.p.failures[key]++
+		if j.failures[r.i] == nil {
+			j.failures[r.i] = &failures{at: map[*Peer]int{}}
+		}
+		j.failures[r.i].at[r.k.p]++
+		j.failures[r.i].latest = j.w.now
 		retries := j.Program.Classes[r.task.Class].Options.MaxRetries
 		if retries >= 0 && int(r.x.Attempt)+1 >= retries {
 			j.lastAttempts[r.i] = j.w.now

@@ -70,6 +70,7 @@ type Job struct {
 
 	// lastAttempts has the tasks whose last attempt has yet to begin, with the time of their latest error.
 	lastAttempts map[int]time.Duration
+	failures     map[int]*failures
 
 	// requests is the number of the latest cancel.
 	requests uint32
@@ -129,7 +130,7 @@ func (w *World) Start(peer int, at time.Duration, g *Program) *Job {
 	j := &Job{
 		Program: g, w: w, n: len(w.jobs), owner: w.peers[peer], nodes: make([]node, len(g.Tasks)),
 		users: make([]int, len(g.Tasks)), asked: map[uint32]int{}, meetings: map[*Meeting]*attendance{},
-		lastAttempts: map[int]time.Duration{},
+		lastAttempts: map[int]time.Duration{}, failures: map[int]*failures{},
 	}
 	j.ID = model.JobID{
 		'j', byte(j.n >> 8), byte(j.n), byte(w.cfg.Seed >> 24), byte(w.cfg.Seed >> 16), byte(w.cfg.Seed >> 8),

@@ -33,12 +33,9 @@ type waiting struct {
 const demandsChecked = 64
 
 // chances calls f for each waiting class and each peer that has room for it. It skips classes that may be
-// waiting for another class on purpose or for a transfer, and the time just after a fault.
+// waiting for another class on purpose or for a transfer.
 func (l *invariants) chances(f func(j *Job, class int, k chance)) {
 	w := l.w
-	if w.now-w.lastFault < 3*w.cfg.Detect && w.faulty {
-		return
-	}
 	for _, j := range w.jobs {
 		if j.over || !j.owner.answers() || j.begun == 0 {
 			continue
@@ -61,10 +58,15 @@ func (l *invariants) chances(f func(j *Job, class int, k chance)) {
 	}
 }
 
+// isRecovering reports whether a fault is so recent that the peers may not have noticed it.
+func (w *World) isRecovering() bool { return w.faulty && w.now-w.lastFault < 3*w.cfg.Detect }
+
 // starving checks invariant 4: a waiting task that fits a live peer starts within Config.StarveAfter.
 func (l *invariants) starving() {
 	w := l.w
-	l.chances(func(_ *Job, _ int, k chance) { l.waits1(k) })
+	if !w.isRecovering() {
+		l.chances(func(_ *Job, _ int, k chance) { l.waits1(k) })
+	}
 	for k, x := range l.fits {
 		if x.seen != w.now {
 			delete(l.fits, k)

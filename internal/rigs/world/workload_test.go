@@ -187,6 +187,8 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"that peer has failed a few calls in a row":    unreserved(1799080001542, AllTraits),
 		"only failing peers are left untried":          DrawWorkload(1799516177102, AllTraits),
 		"unlimited retries at a broken peer":           DrawWorkload(1799515118524, AllTraits),
+		"the only healthy peer is busy for minutes":    DrawWorkload(1799527886449, AllTraits),
+		"a last attempt waits while a peer crashes":    DrawWorkload(1799527881852, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)

@@ -75,14 +75,14 @@
 //   - A task waits for its preferred peer, or for a prefetch (steal.go, prefetch.go).
 //   - A source waits for its readers to catch up (pause.go).
 //   - A task waits for a near peer (far.go), or under SPREAD for a less loaded one (spread.go).
-//   - A retry waits for a peer at which it has failed less often (retry.go).
+//   - A retry stays with its inputs (retry.go).
 //
 // idle.go overrides all of them: once a peer's free capacity has been unused for 2 to 3 s, the oldest tasks that fit
 // start there. This bounds the cost of a wrong estimate. Only these facts allow a longer wait:
 //
 //   - Moving the task's inputs to the idle peer, and its result back from a far one, would take longer.
 //   - The task is a source, and the peer's object store is more than 70 % full. It then waits up to 30 s.
-//   - It is the task's last attempt, and it waits for a healthier peer (docs/reference/failures.md).
+//   - The task has failed there, or has one attempt left, and waits for a healthier peer (retry.go).
 //   - A declared limit, a reservation for a larger task or a shortage of memory excludes the task.
 //
 // # Faulty peers

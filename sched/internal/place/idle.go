@@ -48,7 +48,7 @@ func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo b
 	if isPooled(t) && !nodeOf(t).reads && cl.wouldSpill(p) {
 		wait = max(wait, crowdedMost)
 	}
-	return wait, !cl.withholdsLastAttempt(t, p)
+	return wait, !cl.withholdsRetry(t, p)
 }
 
 // tripTime is the time to bring a task's inputs to a peer, and its result back if the peer is far. Transfers share

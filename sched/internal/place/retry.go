@@ -17,16 +17,16 @@ import (
 // of these rules applies, which mayRetryAt checks in this order:
 //
 //  1. Backoff. The task has failed at p, and a less tried peer has not yet had time to bid. That time doubles with
-//     each failure at p, so that a task with many retries does not spin at a broken peer.
+//     each failure at p, so that a task with many retries neither spins at a broken peer nor uses them up there.
 //  2. Locality. The task has not failed at p, but its inputs would take long to move there, and a peer at which it
 //     has failed is healthy. A last attempt is exempt.
 //  3. A last attempt waits up to lastAttemptWait for a less tried peer, even if that peer is busy. It does not
 //     wait for a peer that rule 4 excludes, or the two rules together would leave it no peer.
 //  4. A last attempt does not go to p while a healthier peer runs the same function (health.go).
 //
-// Rules 1 and 2 are heuristics, which idle.go overrides. Rules 3 and 4 hold even if p stays idle.
+// Rule 2 is a heuristic, which idle.go overrides. The others hold even if p stays idle.
 const (
-	// lastAttemptWait is the wait of rule 3.
+	// lastAttemptWait is the wait of rule 3, and caps that of rule 1.
 	lastAttemptWait = 30 * time.Second
 
 	// maxFailedAt bounds len(Failures.At). Failures at further peers are not recorded by peer.
@@ -100,11 +100,10 @@ func (cl *Class) enqueueRetry(t *ready.Ticket) {
 	}
 }
 
-// retryBackoff is how long rule 1 keeps a retry from a peer at which it has failed this many times. It grows
-// up to idleMost, after which idle.go would override it.
+// retryBackoff is how long rule 1 keeps a retry from a peer at which it has failed this many times.
 func retryBackoff(t *ready.Ticket, failures int) time.Duration {
 	const maxDoublings = 16 // keeps the shift from overflowing
-	return min(t.Failures.BidTime<<min(failures-1, maxDoublings), idleMost)
+	return min(t.Failures.BidTime<<min(failures-1, maxDoublings), lastAttemptWait)
 }
 
 // hasPeer reports whether any peer that satisfies match could run the class, and has not refused it.
@@ -115,8 +114,11 @@ func (cl *Class) hasPeer(match func(*peer) bool) bool {
 
 // awaitsBidsOfLessTried reports whether rule 1 keeps a retry from p for now.
 func (cl *Class) awaitsBidsOfLessTried(t *ready.Ticket, p *peer) bool {
+	if !hasFailedAt(t, p) {
+		return false
+	}
 	at := t.Failures.At
-	return hasFailedAt(t, p) && cl.pl.step.Now.Sub(t.Failures.QueuedAt) < retryBackoff(t, at[p.id]) &&
+	return cl.pl.step.Now.Sub(t.Failures.QueuedAt) < retryBackoff(t, at[p.id]) &&
 		cl.hasPeer(func(q *peer) bool { return at[q.id] < at[p.id] })
 }
 
@@ -150,14 +152,15 @@ func (cl *Class) awaitsLessTried(t *ready.Ticket, p *peer) bool {
 	})
 }
 
-// withholdsLastAttempt reports whether rule 3 or 4 keeps a task from p, even if p is idle.
-func (cl *Class) withholdsLastAttempt(t *ready.Ticket, p *peer) bool {
-	return cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(t, p))
+// withholdsRetry reports whether rule 1, 3 or 4 keeps a task from p, even if p is idle.
+func (cl *Class) withholdsRetry(t *ready.Ticket, p *peer) bool {
+	return cl.awaitsBidsOfLessTried(t, p) ||
+		cl.isLastAttempt(t) && (cl.awaitsLessTried(t, p) || cl.runsAtHealthierPeer(t, p))
 }
 
 // mayRetryAt reports whether all four rules let a retry go to p now.
 func (cl *Class) mayRetryAt(t *ready.Ticket, p *peer) bool {
-	return !cl.awaitsBidsOfLessTried(t, p) && !cl.staysWithInputs(t, p) && !cl.withholdsLastAttempt(t, p)
+	return !cl.staysWithInputs(t, p) && !cl.withholdsRetry(t, p)
 }
 
 // retryFor returns the first queued retry that may go to p, or nil. Last attempts come first.

@@ -28,7 +28,7 @@ func TestALastAttemptWaitsForAnUnreachablePeer(t *testing.T) {
 	retry := r.failAt(a, 1)
 	for _, mayReturn = range []bool{true, false} {
 		r.pass(lastAttemptWait)
-		if waits := r.cl.withholdsLastAttempt(retry, a); waits != mayReturn {
+		if waits := r.cl.withholdsRetry(retry, a); waits != mayReturn {
 			t.Errorf("the other peer may return: %t; the task waits: %t", mayReturn, waits)
 		}
 	}

@@ -20,9 +20,9 @@ func (cl *Class) WhyTask(t *ready.Ticket) string {
 	n := nodeOf(t)
 	switch {
 	case cl.AtLimit() || cl.Infeasible() != "":
-	case cl.isLastAttempt(t) && cl.hasPeer(func(p *peer) bool { return cl.withholdsLastAttempt(t, p) }):
+	case t.Failures != nil && cl.hasPeer(func(p *peer) bool { return cl.withholdsRetry(t, p) }):
 		return "it has failed at peer " + strings.Join(slices.Sorted(maps.Keys(t.Failures.At)), " and ") +
-			", and its last attempt waits for capacity at a less tried or healthier peer"
+			", and its next attempt waits for capacity at a less tried or healthier peer"
 	case !isPooled(t):
 	case n.isPaused:
 		return "it is paused until the tasks that read the earlier results have caught up"
