@@ -94,6 +94,21 @@ def test_the_command_ray_finds_the_private_peer_of_a_running_program(monkeypatch
     assert " CPU" in run(sys.executable, "-m", "raygo", "ray", "status").stdout
 
 
+def test_a_client_for_jobs_does_not_take_another_programs_private_peer_for_the_cluster(monkeypatch, tmp_path):
+    for variable in ("TMPDIR", "XDG_DATA_HOME", "XDG_RUNTIME_DIR"):
+        monkeypatch.setenv(variable, str(tmp_path))
+    raygo.init(num_cpus=1)
+    monkeypatch.delenv("RAYGO_PARENT_ADDRESS")  # as in another terminal
+    program = """
+        from raygo.job_submission import JobSubmissionClient
+        try:
+            JobSubmissionClient()
+        except ConnectionError:
+            print("no cluster")
+    """
+    assert run(sys.executable, "-c", textwrap.dedent(program)).stdout == "no cluster\n"
+
+
 def test_the_error_of_a_task_has_only_the_users_frames_and_names_the_host():
     raygo.init(num_cpus=1)
     with pytest.raises(ZeroDivisionError) as raised:

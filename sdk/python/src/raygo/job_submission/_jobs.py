@@ -65,7 +65,7 @@ class Jobs:
         if session and session.is_worker and session.address == self.address:
             yield session.query
         else:
-            with _source.connected(self.address) as sock:
+            with _source.connected(self.address, finds_private=False) as sock:  # it would end under the jobs
                 yield functools.partial(_queries.ask, sock)
 
     def check(self) -> None:

@@ -41,13 +41,14 @@ def _connect(place: _settings.Place) -> tuple[socket.socket, _peer.PrivatePeer |
 
 
 @contextlib.contextmanager
-def connected(address: str | None) -> Iterator[socket.socket]:
-    """Give a connection that carries nothing but questions."""
+def connected(address: str | None, *, finds_private: bool = True) -> Iterator[socket.socket]:
+    """Give a connection that carries nothing but questions. `finds_private` allows another program's private peer."""
+    connect = _connect if finds_private else _driver.connect
     session = _session.active()
     if session and address in (None, "auto", "local"):
         address = session.address
     try:
-        sock, private = _connect(_settings.place(address or "auto", {}, {}, None, stays=False))
+        sock, private = connect(_settings.place(address or "auto", {}, {}, None, stays=False))
     except ConnectionError as error:
         raise ServerUnavailable(str(error)) from None
     try:
