@@ -15,6 +15,7 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 from importlib.util import find_spec
 from pathlib import Path
 from urllib.parse import parse_qsl, quote
@@ -50,10 +51,12 @@ def like_pip(requirements: str) -> list[str]:
 
 def find_pip() -> Path | None:
     """The entry of sys.path that has pip. An environment without it can use the wheel that came with Python."""
-    pip, bundled = find_spec("pip"), find_spec("ensurepip")
+    pip = find_spec("pip")
     if pip and pip.origin:
         return Path(pip.origin).parents[1]
-    return next(Path(bundled.origin).parent.glob("_bundled/pip-*.whl"), None) if bundled and bundled.origin else None
+    bundled = Path(sysconfig.get_path("stdlib"), "ensurepip/_bundled")
+    folder = sysconfig.get_config_var("WHEEL_PKG_DIR") or bundled  # Debian and Fedora keep it elsewhere
+    return next(Path(folder).glob("pip-*.whl"), None)
 
 
 def list_installed(out: str) -> None:

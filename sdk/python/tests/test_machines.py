@@ -34,7 +34,8 @@ def test_a_host_that_lacks_a_package_names_the_line_that_ships_it(tmp_path):
                     print(error)
         """
         said = laptop.drive(tmp_path, script).stdout
-    assert said.count(f'init(runtime_env={{"pip": ["pytest=={pytest.__version__}"]}})') == 3, said
+    # The list may go on, since pytest needs more packages on an older Python.
+    assert said.count(f'init(runtime_env={{"pip": ["pytest=={pytest.__version__}"') == 3, said
 
 
 def test_one_error_names_all_packages_that_a_host_lacks_also_after_a_late_import(tmp_path):
