@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -48,7 +49,7 @@ type Watch struct {
 }
 
 type process struct {
-	environ []string // sorted
+	environ []string
 	folder  string
 	// goroutines has the function of each that runs the user's code, by its ID.
 	goroutines map[string]string
@@ -97,12 +98,14 @@ func (w *Watch) checkGoroutines() error {
 	return nil
 }
 
+// checkSettings runs at every checkpoint. os.Getwd would take two calls of stat, and one may hang on a mount.
 func (w *Watch) checkSettings() error {
-	if folder, _ := os.Getwd(); folder != w.before.folder {
+	if folder, _ := syscall.Getwd(); folder != w.before.folder {
 		return fmt.Errorf("it has changed its working folder, %s", processRemedy)
 	}
-	for _, variable := range os.Environ() {
-		if _, isOld := slices.BinarySearch(w.before.environ, variable); !isOld {
+	for i, variable := range os.Environ() {
+		old := w.before.environ
+		if isInPlace := i < len(old) && old[i] == variable; !isInPlace && !slices.Contains(old, variable) {
 			name, _, _ := strings.Cut(variable, "=")
 			return fmt.Errorf("it has set the environment variable %s, %s", name, processRemedy)
 		}
@@ -120,8 +123,8 @@ func (w *Watch) newGoroutine(now *process) string {
 }
 
 func (w *Watch) look() *process {
-	p := &process{environ: slices.Sorted(slices.Values(os.Environ())), goroutines: map[string]string{}}
-	p.folder, _ = os.Getwd() // One that was removed counts as another.
+	p := &process{environ: os.Environ(), goroutines: map[string]string{}}
+	p.folder, _ = syscall.Getwd() // One that was removed counts as another.
 	header := regexp.MustCompile(`^goroutine (\d+) `)
 	ownFrame := regexp.MustCompile(`(?m)^(?:created by )?((?:main|` + regexp.QuoteMeta(w.state.PkgPath()) +
 		`)\.(?:\(.*?\))?[\w.]+)`)
