@@ -81,9 +81,7 @@ func (l *Lie) slander(p *Peer) {
 			return // no lie: a peer may tell the owner that it does not have the job
 		}
 	case *msg.ClassOf:
-		if p.drives {
-			m.Class |= 1 << 20 // avoid its own drivers' classes, about which it is trusted
-		}
+		m.Class |= 1 << 20 // A peer is trusted about the classes of the calls that its drivers and workers make.
 	}
 	p.say(to, m)
 }
