@@ -189,6 +189,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"unlimited retries at a broken peer":           DrawWorkload(1799515118524, AllTraits),
 		"the only healthy peer is busy for minutes":    DrawWorkload(1799527886449, AllTraits),
 		"a last attempt waits while a peer crashes":    DrawWorkload(1799527881852, AllTraits),
+		"the cluster's first transfer is delayed":      DrawWorkload(1799527878391, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)

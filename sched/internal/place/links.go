@@ -285,22 +285,20 @@ func (pl *Placer) Copied(peer string, id model.ObjectID) {
 	if !tr.measured || rate == 0 {
 		return
 	}
-	known := to.rateFrom[from.serial]
-	// A link that counts as slow is avoided, and so never measured again. One short delay must not have that effect.
-	if known == 0 && rate < pl.usualRate && now.Sub(tr.began) < conclusiveAfter {
-		known = pl.usualRate
+	// A link that counts as slow is avoided, and so never measured again. One short delay must not have that effect,
+	// so a rate that is still unknown starts from the usual one.
+	initial := rate
+	if now.Sub(tr.began) < conclusiveAfter {
+		initial = max(rate, cmp.Or(pl.usualRate, guessRate))
 	}
-	pl.setRate(to, from, learnRate(known, rate))
-	from.out.rate, to.in.rate = learnRate(from.out.rate, rate), learnRate(to.in.rate, rate)
-	pl.usualRate = learnRate(pl.usualRate, rate)
+	learn := func(known float64) float64 { return learnRate(cmp.Or(known, initial), rate) }
+	pl.setRate(to, from, learn(to.rateFrom[from.serial]))
+	from.out.rate, to.in.rate, pl.usualRate = learn(from.out.rate), learn(to.in.rate), learn(pl.usualRate)
 }
 
 // learnRate follows a higher rate faster than a lower one, which other traffic may have caused.
 func learnRate(known, measured float64) float64 {
-	switch {
-	case known == 0:
-		return measured
-	case measured > known:
+	if measured > known {
 		return (known + measured) / 2
 	}
 	return 4 / (3/known + 1/measured)
