@@ -17,8 +17,8 @@ import (
 // value that it must return, so a world that passes gives the same results under any setting and any schedule.
 
 var (
-	chatters     = flag.Int("chatters", 6, "seeds that TestChatter runs")
-	chatterWords = flag.String("words", "", "steps that name one of these, separated by commas, are shown on failure")
+	chatters   = flag.Int("chatters", 6, "seeds that TestChatter runs")
+	shownWords = flag.String("words", "", "steps that name one of these, separated by commas, are shown on failure")
 )
 
 // shape is what a call returns, and outcome how.
@@ -267,7 +267,7 @@ func newChatter(seed uint64, publishing msg.Publishing) *chatter {
 	d := &plan{rng: rand.New(rand.NewPCG(seed, 0x63686174))}
 	d.cfg = Config{Seed: seed, CheckEvery: 3, MaxSteps: 1_000_000, Publishing: publishing, Medium: d.one(3)}
 	d.cfg.Net = Net{Latency: d.time(100*time.Microsecond, 5*time.Millisecond), Jitter: d.time(1, 20*time.Millisecond)}
-	if *chatterWords != "" {
+	if *shownWords != "" {
 		d.cfg.KeepTrace = 1 << 18
 	}
 	for range d.n(3, 5) {
@@ -438,8 +438,8 @@ func TestChatter(t *testing.T) {
 				ch := newChatter(seed, setting)
 				if err := ch.run(); err != nil {
 					t.Error(err)
-					if *chatterWords != "" {
-						t.Log(ch.w.Transcript(strings.Split(*chatterWords, ",")...))
+					if *shownWords != "" {
+						t.Log(ch.w.Transcript(strings.Split(*shownWords, ",")...))
 					}
 					continue
 				}

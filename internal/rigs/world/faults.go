@@ -31,7 +31,7 @@ func (w *World) Crash(p *Peer, machine bool) {
 	for _, k := range p.sortedWorkers() {
 		k.alive = false
 		for _, r := range k.queue {
-			r.end()
+			r.die()
 		}
 	}
 	for _, j := range w.jobs {

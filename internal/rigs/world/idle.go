@@ -19,6 +19,8 @@ const (
 	lastAttemptWait = 30 * time.Second
 	// firstBackoff bounds how long a retry avoids a peer after one failure there. It doubles up to lastAttemptWait.
 	firstBackoff = 250 * time.Millisecond
+	// firstPause is how long a peer is paused for a function after errorsRepeat failures. It doubles likewise.
+	firstPause = 125 * time.Millisecond
 )
 
 // idleness is how long a peer has had room for a waiting class, and has started nothing.
@@ -47,18 +49,18 @@ func (l *invariants) watchIdleCPUs() {
 }
 
 // idleCPUs checks the bound of invariant 4. Unlike starving, it is not satisfied by tasks that start at other peers.
-// It reports whether a peer is idle because a last attempt is withheld from it.
+// It reports whether a peer is idle because the rules for retries withhold a task from it.
 func (l *invariants) idleCPUs() (isWithheld bool) {
 	w, before, bound := l.w, l.idle, max(idleMost, l.w.cfg.StarveAfter)
 	l.idle = map[chance]idleness{}
 	l.chances(func(j *Job, class int, k chance) {
 		x, known := before[k]
-		saves := j.savesLastAttempt(class, k.peer)
+		saves := j.savesLastAttempt(class, k.peer) || j.backsOff(class, k.peer)
 		isWithheld = isWithheld || saves
 		if w.isRecovering() {
 			return
 		}
-		if !known || x.starts != k.peer.starts || saves || j.backsOff(class, k.peer) {
+		if !known || x.starts != k.peer.starts || saves || j.isPaused(class, k.peer) {
 			x = idleness{since: w.now, starts: k.peer.starts}
 		}
 		l.idle[k] = x
@@ -116,14 +118,27 @@ type failures struct {
 
 // backsOff reports whether a task of a class may still avoid a peer at which it has failed again and again.
 func (j *Job) backsOff(class int, p *Peer) bool {
-	const maxDoublings = 16
 	for i, f := range j.failures {
 		if n := f.at[p]; n > errorsRepeat && j.Program.Tasks[i].Class == class && !j.nodes[i].done &&
-			j.w.now-f.latest < min(firstBackoff<<min(n-1, maxDoublings), lastAttemptWait) {
+			j.w.now-f.latest < doubled(firstBackoff, n-1) {
 			return true
 		}
 	}
 	return false
+}
+
+// isPaused reports whether a peer may still be paused for a class, because all its latest attempts have failed while
+// another peer runs the class. Errors that are as likely at any peer make such a series now and then.
+func (j *Job) isPaused(class int, p *Peer) bool {
+	key := classKey{j.ID, class}
+	n := p.failures[key]
+	return n >= errorsRepeat && j.w.now-p.endedAt[key] < doubled(firstPause, n-errorsRepeat) && j.runsElsewhere(class, p)
+}
+
+// doubled is a wait that has doubled so many times, up to lastAttemptWait.
+func doubled(first time.Duration, times int) time.Duration {
+	const maxDoublings = 16 // keeps the shift from overflowing
+	return min(first<<min(times, maxDoublings), lastAttemptWait)
 }
 
 func (j *Job) runsElsewhere(class int, p *Peer) bool {

@@ -162,6 +162,7 @@ func (l *invariants) resolved(p *Peer, e *msg.Notify) {
 
 // begins notes that a worker begins a task.
 func (l *invariants) begins(r *run) {
+	_, r.isLastAttempt = r.k.job.lastAttempts[r.i]
 	delete(r.k.job.lastAttempts, r.i)
 	if l.waits != nil {
 		l.waits(r)

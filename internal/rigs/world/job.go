@@ -68,7 +68,7 @@ type Job struct {
 	// meetings has those to which a task has come.
 	meetings map[*Meeting]*attendance
 
-	// lastAttempts has the tasks whose last attempt has yet to begin, with the time of their latest error.
+	// lastAttempts has the tasks whose last attempt has yet to begin, with the time of their latest failure.
 	lastAttempts map[int]time.Duration
 	failures     map[int]*failures
 

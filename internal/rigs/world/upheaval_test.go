@@ -100,8 +100,8 @@ func TestChatterThatIsCutShort(t *testing.T) {
 			ch.cancel(d)
 			if err := ch.w.err; err != nil {
 				t.Error(err)
-				if *chatterWords != "" {
-					t.Log(ch.w.Transcript(strings.Split(*chatterWords, ",")...))
+				if *shownWords != "" {
+					t.Log(ch.w.Transcript(strings.Split(*shownWords, ",")...))
 				}
 			}
 		})

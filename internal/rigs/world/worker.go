@@ -51,6 +51,9 @@ type run struct {
 	began time.Duration
 	over  bool
 
+	// isLastAttempt is true if the task has no retry left for an error.
+	isLastAttempt bool
+
 	// children are the calls that the run has made, and values their results. A value is 0 until it
 	// has come.
 	children []model.TaskID
@@ -79,6 +82,14 @@ func (r *run) end() {
 	r.k.p.w.invariants.ran(r)
 	r.over = true
 	r.forget()
+}
+
+// die ends a run whose worker or peer is killed. That uses up no retry for errors, so a last attempt waits anew.
+func (r *run) die() {
+	if r.isLastAttempt && !r.over {
+		r.k.job.lastAttempts[r.i] = r.k.p.w.now
+	}
+	r.end()
 }
 
 // usualStart is a worker's start-up time, unless its Machine says otherwise.
@@ -139,7 +150,7 @@ func (k *worker) hush() {
 	delete(k.p.attached, k.proc)
 	k.over, k.alive = k.alive, false
 	for _, r := range k.queue {
-		r.end()
+		r.die()
 	}
 	k.queue = nil
 }

@@ -104,7 +104,7 @@ type Outcome struct {
 	// Makespan is the time from the driver's start until it has all results.
 	Makespan time.Duration
 
-	// Withheld is the part of it in which the rules for retries kept a last attempt from an idle peer.
+	// Withheld is the part of it in which the rules for retries kept a task from an idle peer.
 	Withheld time.Duration
 
 	// Runs has the executions that began, in order.
@@ -113,6 +113,9 @@ type Outcome struct {
 	// OwnerSteps counts the events that the core at the driver's peer handled, and FullSurveys how often
 	// it looked at as much of the task graph as it may at once.
 	OwnerSteps, FullSurveys int
+
+	// Transcript has the steps that mention one of the words that Run was given.
+	Transcript string
 }
 
 // Began is the start of one execution of a program's task.
@@ -134,7 +137,7 @@ func (wl *Workload) Config() Config {
 
 // Run runs the workload in a world with cfg, which is wl.Config() or a variant of it. It fails if the program
 // takes longer than limit and Outcome.Withheld, gets a wrong value, or leaves a CPU idle against invariant 4.
-func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
+func (wl *Workload) Run(cfg Config, limit time.Duration, words ...string) (*Outcome, error) {
 	w := New(cfg)
 	w.invariants.off = true
 	wl.startTenants(w)
@@ -159,6 +162,9 @@ func (wl *Workload) Run(cfg Config, limit time.Duration) (*Outcome, error) {
 	out.Makespan, out.OwnerSteps = w.now-WorkloadBegins, j.owner.steps
 	out.Withheld = w.invariants.withheld
 	out.FullSurveys = j.owner.core.Counts().Reached[msg.BoundGraphSurvey]
+	if len(words) > 0 {
+		out.Transcript = w.Transcript(words...)
+	}
 	return out, err
 }
 

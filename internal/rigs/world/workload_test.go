@@ -59,12 +59,16 @@ func compare(wl *Workload) *comparison {
 	c := &comparison{Workload: wl, plain: plain}
 	cfg := wl.Config()
 	cfg.Publishing = settings[*publish]
-	c.Outcome, c.err = wl.Run(cfg, 4*plain+time.Minute)
+	var words []string
+	if *shownWords != "" {
+		cfg.KeepTrace, words = 100_000, strings.Split(*shownWords, ",")
+	}
+	c.Outcome, c.err = wl.Run(cfg, 4*plain+time.Minute, words...)
 	return c
 }
 
 // factor is how many times as long raygo has taken, without the slack. A plain queue knows a sick peer from the
-// start, so the time in which last attempts waited by the manual's rules is left out too.
+// start, so the time in which retries waited by the manual's rules is left out too.
 func (c *comparison) factor() float64 { return float64(c.Makespan-c.Withheld-slack) / float64(c.plain) }
 
 // effort is the share of its allowed steps that the owner has taken.
@@ -102,7 +106,7 @@ func (c *comparison) story() string {
 		fmt.Fprintf(&b, "%9.3f p%d task %d of work%d: %.3f s, %d KiB, fails %d, reads %v, calls %v\n",
 			r.At.Seconds(), r.Peer, r.Task, t.Class, t.Run.Seconds(), t.Size>>10, t.FailFirst, t.Deps, t.Children)
 	}
-	return b.String()
+	return b.String() + c.Transcript
 }
 
 // check fails the test if the workload breaks a bound that holds for every one.

@@ -285,13 +285,15 @@ func (pl *Placer) Copied(peer string, id model.ObjectID) {
 	if !tr.measured || rate == 0 {
 		return
 	}
-	// A link that counts as slow is avoided, and so never measured again. One short delay must not have that effect,
-	// so a rate that is still unknown starts from the usual one.
-	initial := rate
-	if now.Sub(tr.began) < conclusiveAfter {
-		initial = max(rate, cmp.Or(pl.usualRate, guessRate))
+	learn := func(known float64) float64 {
+		if now.Sub(tr.began) >= conclusiveAfter {
+			return learnRate(cmp.Or(known, rate), rate)
+		}
+		// A link that counts as slow is avoided, and so never measured again. One short delay must not have that
+		// effect, so it at most halves the known rate, or the usual one.
+		known = cmp.Or(known, max(rate, cmp.Or(pl.usualRate, guessRate)))
+		return max(learnRate(known, rate), known/2)
 	}
-	learn := func(known float64) float64 { return learnRate(cmp.Or(known, initial), rate) }
 	pl.setRate(to, from, learn(to.rateFrom[from.serial]))
 	from.out.rate, to.in.rate, pl.usualRate = learn(from.out.rate), learn(to.in.rate), learn(pl.usualRate)
 }
