@@ -270,7 +270,12 @@ func (a *author) rendezvous() {
 	}
 	f, m := a.functionWith(oneCPU), &Meeting{Size: a.between(2, 40), Blocks: true}
 	for range m.Size {
-		a.Program.Tasks[a.call(f)].Meets = m
+		t := &a.Program.Tasks[a.call(f)]
+		t.Meets = m
+		// On any scheduler they may all gather at the first free CPU, and then run there one after another.
+		if !a.unreserved {
+			t.Run /= time.Duration(m.Size)
+		}
 	}
 }
 

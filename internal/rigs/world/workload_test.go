@@ -181,7 +181,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"a prefetch is slower than the owner guesses":  unreserved(3934, earlierTraits),
 		"one short transfer makes a link look slow":    unreserved(477, AllTraits),
 		"a call is killed at the only healthy peer":    unreserved(2117, AllTraits),
-		"a sick peer is paused for only one function":  unreserved(3812, AllTraits),
+		"a sick peer is paused for only one function":  DrawWorkload(3812, AllTraits),
 		"a retry has large inputs":                     unreserved(1798892000436, AllTraits),
 		"a barrier's last rank is ready late":          unreserved(1798890002989, AllTraits),
 		"a peer has none of the recalled tasks":        unreserved(1798891000405, AllTraits),
@@ -194,6 +194,12 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"the only healthy peer is busy for minutes":    DrawWorkload(1799527886449, AllTraits),
 		"a last attempt waits while a peer crashes":    DrawWorkload(1799527881852, AllTraits),
 		"the cluster's first transfer is delayed":      DrawWorkload(1799527878391, AllTraits),
+		"a small transfer is delayed":                  DrawWorkload(1799610014529, AllTraits),
+		"a prefetch takes nine times the estimate":     DrawWorkload(1799620006987, AllTraits),
+		"a long prefetch ends at a busy peer":          DrawWorkload(1799620017016, AllTraits),
+		"many calls block while a child's retry waits": DrawWorkload(1799620018429, AllTraits),
+		"a last attempt is lost with its peer":         DrawWorkload(1799600003191, AllTraits),
+		"a healthy peer fails ten calls in a row":      DrawWorkload(1799610011783, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)

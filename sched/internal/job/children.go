@@ -23,11 +23,12 @@ func (s *State) ChildrenRun(depth int32) bool {
 	return running+childless > 0 && running >= queued
 }
 
-// isQueued reports whether a task waits for a slot, or calls an actor that has more calls than it can run.
+// isQueued reports whether a task waits for a slot, or calls an actor that has more calls than it can run. A retry
+// has begun: it goes before the queue, and may wait for a certain peer while others are idle.
 func (t *Task) isQueued() bool {
 	method := t.options().Method
 	if method == nil || t.actor == nil {
-		return t.Phase() == Placing
+		return t.Phase() == Placing && t.Attempt == 0
 	}
 	return !t.actor.Alive() || t.actor.Pending() > t.actor.Options().ConcurrencyOf(method.Group)
 }

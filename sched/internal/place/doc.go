@@ -80,9 +80,11 @@
 // idle.go overrides all of them: once a peer's free capacity has been unused for 2 to 3 s, the oldest tasks that fit
 // start there. This bounds the cost of a wrong estimate. Only these facts allow a longer wait:
 //
-//   - Moving the task's inputs to the idle peer, and its result back from a far one, would take longer.
+//   - Moving the task's inputs to the idle peer, and its result back from a far one, would take longer. The time
+//     of a prefetch to another peer does not count as waiting.
 //   - The task is a source, and the peer's object store is more than 70 % full. It then waits up to 30 s.
 //   - The task has failed there, or has one attempt left, and waits for a healthier peer (retry.go).
+//   - The peer is paused for the function, because its latest calls have all failed there (health.go).
 //   - A declared limit, a reservation for a larger task or a shortage of memory excludes the task.
 //
 // # Faulty peers

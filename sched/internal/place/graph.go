@@ -153,8 +153,9 @@ type node struct {
 	stolenAt time.Time
 	// reviewed says that the site was chosen a second time, just before the prefetch.
 	reviewed bool
-	// arrival is set while the task's inputs are being prefetched.
-	arrival *arrival
+	// arrival is set while the task's inputs are being prefetched. arrivedAt is when the last prefetch ended.
+	arrival   *arrival
+	arrivedAt time.Time
 
 	visit surveyVisit
 }

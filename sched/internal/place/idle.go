@@ -41,6 +41,19 @@ func (cl *Class) age(t *ready.Ticket) time.Duration {
 	return time.Duration(cl.pl.step.Now.UnixNano() - t.Since)
 }
 
+// waitedInVain is how long a task has waited, as seen from an idle peer. A prefetch is progress that a peer without
+// the inputs would have to repeat, so there the time begins at its end.
+func (cl *Class) waitedInVain(t *ready.Ticket, p *peer) time.Duration {
+	switch n := nodeOf(t); {
+	case n == nil || cl.inputs(t).missingAt(p) <= largeInputs:
+		return cl.age(t)
+	case n.arrival != nil:
+		return 0
+	default:
+		return min(cl.age(t), cl.pl.step.Now.Sub(n.arrivedAt))
+	}
+}
+
 // patience is how long a peer may stand idle while a task waits that it could run. It reports false if the task
 // must not go there at all.
 func (cl *Class) patience(t *ready.Ticket, p *peer) (wait time.Duration, mayGo bool) {
@@ -60,11 +73,7 @@ func (cl *Class) tripTime(t *ready.Ticket, p *peer) time.Duration {
 	for i := range in {
 		alone += took(float64(in[i:i+1].missingAt(p)), pl.rate(pl.sender(&in[i], p), p))
 	}
-	trip := slowedMost * alone
-	// A prefetch that has not ended by now shows that the links are slower than the estimate.
-	if n := nodeOf(t); n == nil || n.arrival == nil {
-		trip = min(trip, pl.transferTime(in, p))
-	}
+	trip := min(slowedMost*alone, pl.transferTime(in, p))
 	if p.rtt >= farAway {
 		trip += farRoundTrips*p.rtt + cl.returnTime(p)
 	}
@@ -112,7 +121,7 @@ func (cl *Class) oldestFor(p *peer, idle time.Duration) (oldest *ready.Ticket, i
 	for _, q := range cl.queues() {
 		t := q.Head()
 		for i := 0; t != nil && i < searchOldest && (oldest == nil || t.Since < oldest.Since); i++ {
-			if wait, mayGo := cl.patience(t, p); mayGo && wait <= min(idle, cl.age(t)) {
+			if wait, mayGo := cl.patience(t, p); mayGo && wait <= min(idle, cl.waitedInVain(t, p)) {
 				oldest, itsPatience = t, wait
 			}
 			t = t.Behind()

@@ -83,7 +83,7 @@ func (a *arrival) end() {
 	if n.arrival != a {
 		return
 	}
-	n.arrival = nil
+	n.arrival, n.arrivedAt = nil, n.class.pl.step.Now
 	n.site.arriving.remove(n)
 	n.site.local.insert(n)
 	n.site.lastStart = n.class.pl.step.Now
