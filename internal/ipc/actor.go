@@ -2,7 +2,6 @@ package ipc
 
 import (
 	"encoding/binary"
-	"fmt"
 	"strings"
 
 	"github.com/raygo/raygo/internal/model"
@@ -99,7 +98,9 @@ func ParseFoundActor(b []byte) (FoundActor, error) {
 // ActorName is the name of a living actor.
 type ActorName struct{ Namespace, Name string }
 
-// AppendNamedActors writes what ParseNamedActors reads.
+// AppendNamedActors writes the answer to OpNamedActors. For each actor it has
+//
+//	length uint16 · namespace · length uint16 · name
 func AppendNamedActors(b []byte, names []ActorName) []byte {
 	for _, n := range names {
 		for _, text := range [...]string{n.Namespace, n.Name} {
@@ -107,22 +108,4 @@ func AppendNamedActors(b []byte, names []ActorName) []byte {
 		}
 	}
 	return b
-}
-
-// ParseNamedActors reads the answer to OpNamedActors. For each actor it has
-//
-//	length uint16 · namespace · length uint16 · name
-func ParseNamedActors(b []byte) (names []ActorName, err error) {
-	c := cursor{b: b}
-	text := func() string {
-		length := c.take(2)
-		if length == nil {
-			return ""
-		}
-		return string(c.take(int(binary.LittleEndian.Uint16(length))))
-	}
-	for len(c.b) > 0 && c.err == nil {
-		names = append(names, ActorName{Namespace: text(), Name: text()})
-	}
-	return names, c.end(fmt.Sprintf("the names of %d actors", len(names)))
 }
