@@ -24,6 +24,7 @@ var costlyPatterns = []uint64{
 	1798989302121, // Calls that repeat an argument pile up, and are then published.
 	1798995534052, // The owner's last word about the calls of blocked tasks is from before they began.
 	1798995534173, // The lost machine has calls in only one of the two runs.
+	1799541217029, // The lost machine has a caller, and a server whose answers are still on their way.
 }
 
 // costs are what a run of a pattern has needed and done.

@@ -181,7 +181,8 @@ func (in *inlet) sendAnswers() {
 	in.out, in.outBytes, in.mustAnswer = msg.DirectAnswers{}, 0, false
 	m.Job, m.Route, m.Received = t.id, in.name.ID, in.received
 	m.Busy = t.run.IsBusy(in.name.Actor, in.group)
-	if len(m.Results) > 0 && in.peer != t.self && !in.isClosed {
+	// Counts would be lost with the message, so only those of an actor that makes calls itself go with its results.
+	if len(m.Results) > 0 && in.peer != t.self && !in.isClosed && t.processes[in.proc] != nil {
 		m.Finished, m.Failed, t.untold = t.untold.Finished, t.untold.Failed, msg.Tally{}
 	}
 	t.send(in.peer, &m)
