@@ -82,4 +82,4 @@ def test_a_peer_runs_no_other_members_job_and_says_so(tmp_path):
         invite = peer.raygo("cluster", "invite", "--role=client", "--user=bob").strip()
         bob = os.environ | {"XDG_DATA_HOME": str(cluster.dir / "bob"), "RAYGO_JOIN": invite}
         refused = run("raygo", "run", tmp_path / "main.py", env=bob, ok=False)
-        assert "runs no other member's job, since isolation needs Linux" in refused.stderr
+        assert "runs no other member's job, since it cannot isolate tasks" in refused.stderr

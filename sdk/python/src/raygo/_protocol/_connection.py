@@ -290,6 +290,7 @@ class Connection:
                 self._read()
             self._poller.modify(self._sock, select.POLLIN)
         except (OSError, ValueError, RayError):
+            self._end_inline_read()  # only epoll would report the end of a socket that nobody waits for
             self.hang_up()
         self._notify()
 
