@@ -175,6 +175,9 @@ type Assigned struct {
 	Rerun     bool `cbor:"20,keyasint,omitempty"`
 	LastError bool `cbor:"21,keyasint,omitempty"`
 	LastCrash bool `cbor:"22,keyasint,omitempty"`
+
+	// NoReader is as in [CreditTask].
+	NoReader bool `cbor:"23,keyasint,omitempty"`
 }
 
 // Proceed tells an executor that the job's log has committed the awards of tasks that were Unlogged. It is not
@@ -308,6 +311,8 @@ type RecallTasks struct {
 type CreditTask struct {
 	Task model.TaskID `cbor:"1,keyasint"`
 	N    uint32       `cbor:"2,keyasint"`
+	// NoReader says that the stream's readers have left its detached job, whose calls must go on without them.
+	NoReader bool `cbor:"3,keyasint,omitempty"`
 }
 
 // ProcJoined tells a job's owner that a process at the sender has attached to the job. It comes

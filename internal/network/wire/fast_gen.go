@@ -331,6 +331,10 @@ func (w *fastWriter) assigned(m *msg.Assigned) {
 		w.key(at, 22)
 		w.bool(m.LastCrash)
 	}
+	if m.NoReader {
+		w.key(at, 23)
+		w.bool(m.NoReader)
+	}
 }
 
 func (r *fastReader) assigned(m *msg.Assigned) {
@@ -386,6 +390,8 @@ func (r *fastReader) assigned(m *msg.Assigned) {
 			m.LastError = r.bool()
 		case 22:
 			m.LastCrash = r.bool()
+		case 23:
+			m.NoReader = r.bool()
 		default:
 			r.fail()
 		}

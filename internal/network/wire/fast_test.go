@@ -323,7 +323,7 @@ func TestFastLeavesTheRestToTheLibrary(t *testing.T) {
 	}{
 		"as it should be":        {KindAssign, assign(6, 0x41, 9), true, false},
 		"a number's longer head": {KindAssign, assign(5, 0x19, 0, 7), true, false},
-		"an unknown key":         {KindAssign, assign(23, 1), false, false},
+		"an unknown key":         {KindAssign, assign(0x18, 99, 1), false, false},
 		"a key that is text":     {KindAssign, assign(0x61, 'a', 1), false, false},
 		"a key twice":            {KindAssign, assign(4, 2), false, false},
 		"keys in another order":  {KindAssign, assign(3, 2), false, false},

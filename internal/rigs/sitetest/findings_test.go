@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -300,4 +302,33 @@ func TestAFollowerDoesNotKeepTheActorOfAJobThatHasEndedWithoutIt(t *testing.T) {
 		s.Heal()
 		s.Eventually("the actor's CPU is free", 5*time.Minute, isIdle)
 	})
+}
+
+var countFreely = raygo.Gen1(countFreelyFn)
+
+func countFreelyFn(_ context.Context, n int) iter.Seq2[int, error] {
+	return func(yield func(int, error) bool) {
+		for i := 0; i < n && yield(i, nil); i++ {
+			time.Sleep(time.Second / 2)
+		}
+	}
+}
+
+func TestAGeneratorOfADetachedJobEndsWithoutItsReader(t *testing.T) {
+	for name, running := range map[string]time.Duration{"before it pauses": 0, "while it is paused": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			runSite(t, hosts.Config{Link: hosts.LAN}, func(s *site) {
+				s.laptopWith("a", "b")
+				ctx, session := s.mustSession("laptop", raygo.Detached())
+				stream := countFreely.Remote(ctx, 300)
+				time.Sleep(5*time.Second + running)
+				s.Crash("laptop")
+				time.Sleep(10 * time.Minute)
+				runtime.KeepAlive(stream)
+				if row := s.settledJob(session.JobID()); row.Finished != 1 {
+					s.T.Errorf("the job is at %+v", row)
+				}
+			})
+		})
+	}
 }

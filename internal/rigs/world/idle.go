@@ -132,7 +132,8 @@ func (j *Job) backsOff(class int, p *Peer) bool {
 func (j *Job) isPaused(class int, p *Peer) bool {
 	key := classKey{j.ID, class}
 	n := p.failures[key]
-	return n >= errorsRepeat && j.w.now-p.endedAt[key] < doubled(firstPause, n-errorsRepeat) && j.runsElsewhere(class, p)
+	return n >= errorsRepeat && j.w.now-p.endedAt[key] < doubled(firstPause, n-errorsRepeat) &&
+		j.runsElsewhere(class, p)
 }
 
 // doubled is a wait that has doubled so many times, up to lastAttemptWait.

@@ -222,9 +222,12 @@ func (j *Job) Credit(m *msg.CreditTask) {
 	if a := j.attempts[m.Task]; a != nil && a.serves {
 		a.worker.actor.retire()
 	} else if a != nil {
-		a.Taken = max(a.Taken, m.N)
+		a.Taken, a.NoReader = max(a.Taken, m.N), m.NoReader
 		if a.worker != nil {
 			j.x.step.Emit(&msg.Credit{Worker: a.worker.id, Task: a.Task, N: m.N})
+		}
+		if a.NoReader && a.worker != nil {
+			a.goAhead()
 		}
 	}
 }

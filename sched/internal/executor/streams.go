@@ -10,7 +10,8 @@ import (
 
 // A generator pauses at its limits, lends its CPU, and keeps all else. Its consumer may be waiting for a task that
 // needs just that. So one with default limits goes further while other work waits for what it holds: its worker is told
-// that the items so far were taken, and runs until it has reached the limits again.
+// that the items so far were taken, and runs until it has reached the limits again. It does the same in a detached job
+// whose reader has left.
 const (
 	// aheadItems and aheadBytes bound what is then unread, so that an endless generator does not fill the disk.
 	aheadItems = 1 << 18
@@ -63,7 +64,7 @@ func (a *attempt) notePause() {
 	}
 	x.paused = append(without(x.paused, a), a)
 	// Only the owner knows whether a call waits for the limit. A drain waits for every task.
-	if a.class.opts.MaxConcurrent > 0 || x.phase() != msg.Serving {
+	if a.class.opts.MaxConcurrent > 0 || x.phase() != msg.Serving || a.NoReader {
 		a.goAhead()
 	}
 }
@@ -78,7 +79,7 @@ func (a *attempt) mayGoAhead() bool {
 	return unread < aheadItems && unread*(l.bytes/l.items) < aheadBytes
 }
 
-// goAhead lets a generator with default limits go on, because other work waits for it to end.
+// goAhead lets a generator with default limits go on, because something waits for it to end.
 func (a *attempt) goAhead() {
 	switch l, step := a.lead, a.class.x.step; {
 	case l == nil || a.over || max(l.excused, a.Taken) >= l.next:

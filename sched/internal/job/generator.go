@@ -76,7 +76,8 @@ func (resumeStream) startAt(t *Task, a *msg.Assigned) {
 		return
 	}
 	st := t.stream
-	a.Taken = st.credit()
+	credit := st.credit()
+	a.Taken, a.NoReader = credit.N, credit.NoReader
 	if !st.Fixed && !t.Redo {
 		a.From = st.Produced
 	}

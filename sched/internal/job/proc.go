@@ -86,9 +86,7 @@ func (s *State) forgetProc(p *Proc, wholly bool) {
 			o.mayGo()
 		}
 	}
-	for _, st := range s.streams {
-		st.Consumers = without(st.Consumers, p.ID)
-	}
+	s.forgetConsumer(p.ID)
 	if wholly {
 		delete(s.procs, p.ID)
 		if p.IsVisitor() {

@@ -65,32 +65,33 @@ const maxListed = 500_000
 // unlimitedCredit lets a producer run to its end.
 const unlimitedCredit = model.StreamIndex
 
-// credit returns how many items count as taken, which limits how far the producer may run ahead. There
+// credit says how many items count as taken, which limits how far the producer may run ahead. There
 // is no limit if the stream is released or fixed, or its list was asked for. Items that were asked for
 // by ID count as taken.
-func (st *stream) credit() uint32 {
+func (st *stream) credit() msg.CreditTask {
 	if st.Released || st.Fixed || st.All {
-		return unlimitedCredit
+		return msg.CreditTask{Task: st.ID, N: unlimitedCredit}
 	}
-	return max(st.Taken, st.Asked)
+	noReader := len(st.Consumers) == 0 && st.job.mode.IsDetached()
+	return msg.CreditTask{Task: st.ID, N: max(st.Taken, st.Asked), NoReader: noReader}
 }
 
-// Credit is how many items of a generator were taken or asked for. ok is false for other tasks.
-func (t *Task) Credit() (n uint32, ok bool) {
+// Credit says how far a generator may run ahead. ok is false for other tasks.
+func (t *Task) Credit() (credit msg.CreditTask, ok bool) {
 	if t.stream == nil {
-		return 0, false
+		return credit, false
 	}
 	return t.stream.credit(), true
 }
 
 // grant sends the producer its credit, if that differs from before. For a producer that has no executor yet, it
 // reports the first credit.
-func (st *stream) grant(before uint32) {
-	switch n := st.credit(); {
-	case n == before || st.task == nil:
+func (st *stream) grant(before msg.CreditTask) {
+	switch credit := st.credit(); {
+	case credit == before || st.task == nil:
 	case st.task.At != "":
-		st.job.emit(&Credit{st.task.At, msg.CreditTask{Task: st.ID, N: n}})
-	case before == 0:
+		st.job.emit(&Credit{st.task.At, credit})
+	case before.N == 0 && credit.N > 0:
 		st.job.emit(ItemAwaited{st.task})
 	}
 }
@@ -194,7 +195,9 @@ func (e *StreamOpen) apply(s *State) {
 		return
 	}
 	if !slices.Contains(st.Consumers, e.Proc) {
+		before := st.credit()
 		st.Consumers = append(st.Consumers, e.Proc)
+		st.grant(before)
 	}
 	for o := range st.items(st.Taken, st.Produced) {
 		if !st.Fixed && o.Value.Kind != msg.None {
@@ -203,6 +206,22 @@ func (e *StreamOpen) apply(s *State) {
 	}
 	if !st.Fixed || st.Ended {
 		st.tell(e.Proc)
+	}
+}
+
+// forgetConsumer removes a process from the consumers of all streams.
+func (s *State) forgetConsumer(proc model.ProcID) {
+	var read []*stream
+	for _, st := range s.streams {
+		if slices.Contains(st.Consumers, proc) {
+			read = append(read, st)
+		}
+	}
+	slices.SortFunc(read, func(a, b *stream) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	for _, st := range read {
+		before := st.credit()
+		st.Consumers = without(st.Consumers, proc)
+		st.grant(before)
 	}
 }
 

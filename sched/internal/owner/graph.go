@@ -64,7 +64,7 @@ func (o *Owner) noteWait(r *msg.Want) {
 // isUnawaited is the value of msg.NextTask.Unawaited for a task.
 func isUnawaited(t *job.Task) bool {
 	credit, isGenerator := t.Credit()
-	return isGenerator && credit == 0 && t.Class().Options.HasDefaultBackpressure()
+	return isGenerator && credit.N == 0 && t.Class().Options.HasDefaultBackpressure()
 }
 
 func (tickets) Describe(tk *ready.Ticket) (*place.Class, int64) {

@@ -60,7 +60,7 @@ func (o *Owner) Inventory(peer string, m *msg.Inventory) {
 			again := msg.StopTask{Task: t.ID, Award: t.Award, Force: o.task(t).killed == t.Award}
 			o.stop(&job.Stop{Peer: peer, StopTask: again, Grace: true})
 		case streams:
-			o.act(&job.Credit{Peer: peer, CreditTask: msg.CreditTask{Task: t.ID, N: credit}})
+			o.act(&job.Credit{Peer: peer, CreditTask: credit})
 		}
 	}
 	for _, p := range o.State.Procs() {
