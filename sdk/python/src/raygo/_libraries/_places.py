@@ -12,8 +12,6 @@ from raygo._calls._strategies import NODE_ID, NodeAffinitySchedulingStrategy, Pl
 from raygo._libraries import _serve, _train
 from raygo._objects import _session
 from raygo.actor import ActorClass
-from raygo.autoscaler import sdk
-from raygo.runtime_context import RuntimeContext
 from raygo.util import get_current_placement_group
 
 # The namespaces of the helpers that Data and Train start unasked, as detached actors that never end.
@@ -65,16 +63,6 @@ def start_actor(original: Callable[..., Any], cls: ActorClass[Any], /, *args: An
         _helpers[namespace] = handle
         handle.__ray_call__.remote(setattr, "_raygo_own_handle", handle)  # so it lives on between two users
     return handle
-
-
-def request_resources(
-    original: Callable[..., None], num_cpus: int | None = None, bundles: Any = None, bundle_label_selectors: Any = None
-) -> None:
-    """Have a helper ask for its own job. The requests of two jobs' helpers would undo each other."""
-    if RuntimeContext().get_actor_name() in ("AutoscalingCoordinator", "AutoscalingRequester"):
-        sdk._request_for_job(bundles, bundle_label_selectors)
-    else:
-        original(num_cpus, bundles, bundle_label_selectors)
 
 
 def define_task(original: Callable[..., Any], function: remote_function.RemoteFunction[Any], *args: Any) -> Any:

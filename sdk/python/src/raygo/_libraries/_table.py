@@ -139,7 +139,6 @@ NAMES: dict[str, dict[str, Any]] = {
         "ActorClass.remote": Around(_places.start_actor),
         "ActorHandle._get_local_state": _lifetimes.actor_state,
     },
-    "ray.autoscaler.sdk": {"request_resources": Around(_places.request_resources)},
     "ray.cloudpickle": {"dumps": _process.dumps},
     "ray.experimental.internal_kv": {
         "_initialize_internal_kv": lambda gcs_client: None,  # every process has a client

@@ -14,12 +14,15 @@ from raygo._calls import _cluster, _notices, _strategies
 from raygo._objects import _session
 from raygo._protocol._queries import FullError
 from raygo.exceptions import RayError
+from raygo.runtime_context import RuntimeContext
 
 # Seconds between two repeats of a request. A peer forgets a request that has not been repeated for a minute.
 _RENEW = 20.0
 # Prefixes of the names that nodes() shows beside a peer's real resources. Requests leave them out.
 _NOT_OFFERED = (*_cluster.PLACES, "object_store_memory")
 _REQUESTED, _MADE = 30, 1  # fields of ipc.ClusterStatus and ipc.Capacity
+# The names of the actors that ask for Data and Train. Each job has its own, whose requests must not undo each other.
+_HELPERS = ("AutoscalingCoordinator", "AutoscalingRequester")
 
 _lock = threading.Lock()
 # Setting this event stops the thread that repeats this process's latest request. _lock guards its replacement.
@@ -37,6 +40,9 @@ def request_resources(
     Train request is added to it. Without `raygo up`, the request has no effect.
     """
     global _replaced
+    if RuntimeContext().get_actor_name() in _HELPERS:
+        _request_for_job(bundles or (), bundle_label_selectors)
+        return
     wanted, session = _wanted(num_cpus, bundles, bundle_label_selectors), _session.current()
     with _lock:
         request = {"made_unix_ns": time.time_ns(), "bundles": wanted}
