@@ -200,6 +200,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"many calls block while a child's retry waits": DrawWorkload(1799620018429, AllTraits),
 		"a last attempt is lost with its peer":         DrawWorkload(1799600003191, AllTraits),
 		"a healthy peer fails ten calls in a row":      DrawWorkload(1799610011783, AllTraits),
+		"three readers of large inputs fail in a row":  DrawWorkload(1799546374267, AllTraits),
 	} {
 		c := compare(wl)
 		c.check(t)

@@ -19,7 +19,7 @@ import (
 //  1. Backoff. The task has failed at p, and a less tried peer has not yet had time to bid. That time doubles with
 //     each failure at p, so that a task with many retries neither spins at a broken peer nor uses them up there.
 //  2. Locality. The task has not failed at p, but its inputs would take long to move there, and a peer at which it
-//     has failed is healthy. A last attempt is exempt.
+//     has failed is not sick. A last attempt is exempt.
 //  3. A last attempt waits up to lastAttemptWait for a less tried peer, even if that peer is busy. It does not
 //     wait for a peer that rule 4 excludes, or the two rules together would leave it no peer.
 //  4. A last attempt does not go to p while a healthier peer runs the same function (health.go).
@@ -128,7 +128,7 @@ func (cl *Class) staysWithInputs(t *ready.Ticket, p *peer) bool {
 		return false
 	}
 	return cl.pl.transferTime(cl.inputs(t), p) > idleMost &&
-		cl.hasPeer(func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.records[q].health() == healthy })
+		cl.hasPeer(func(q *peer) bool { return hasFailedAt(t, q) && cl.timing.records[q].health() != sick })
 }
 
 // awaitsLessTried reports whether rule 3 keeps a last attempt from p. A short outage must not fail the task, so the
