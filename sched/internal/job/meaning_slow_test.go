@@ -24,7 +24,7 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 			s := replay(t, encode(slices.Values(m.opening())))
 			a := &author{Rand: rand.New(rand.NewPCG(seed, 1)), s: s}
 			for i := range 400 {
-				results := slices.DeleteFunc(s.Apply(m.next(a), nil), isPlacementHint)
+				results := slices.DeleteFunc(s.Apply(m.next(a), nil), isSchedulingHint)
 				fmt.Fprintln(digest, len(results), describe(results))
 				if i%4 == 0 {
 					digest.Write(withoutMessages(encode(s.Snapshot())))
@@ -40,8 +40,12 @@ func TestEntriesKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-// isPlacementHint reports whether a result only orders the owner's queue. Releases before 0.7.0 have no such result.
-func isPlacementHint(r Result) bool {
-	_, ok := r.(ItemAwaited)
-	return ok
+// isSchedulingHint reports whether a result only affects when a generator runs. The releases that the digests are from
+// have no such results.
+func isSchedulingHint(r Result) bool {
+	switch r.(type) {
+	case ItemAwaited, ReadersChanged:
+		return true
+	}
+	return false
 }

@@ -53,6 +53,9 @@ type (
 	// ItemAwaited says that somebody has asked for an item of a generator that has no executor yet.
 	ItemAwaited struct{ Task *Task }
 
+	// ReadersChanged says that a generator of a detached job has lost its last reader, or has one again.
+	ReadersChanged struct{ Task *Task }
+
 	// Credit tells the executor of a generator how many items count as taken, so that it may go on.
 	Credit struct {
 		Peer string

@@ -84,14 +84,14 @@ func (t *Task) Credit() (credit msg.CreditTask, ok bool) {
 	return t.stream.credit(), true
 }
 
-// grant sends the producer its credit, if that differs from before. For a producer that has no executor yet, it
+// grant sends the producer its credit, if the count differs from before. For a producer that has no executor yet, it
 // reports the first credit.
 func (st *stream) grant(before msg.CreditTask) {
 	switch credit := st.credit(); {
-	case credit == before || st.task == nil:
+	case credit.N == before.N || st.task == nil:
 	case st.task.At != "":
 		st.job.emit(&Credit{st.task.At, credit})
-	case before.N == 0 && credit.N > 0:
+	case before.N == 0:
 		st.job.emit(ItemAwaited{st.task})
 	}
 }
@@ -195,9 +195,7 @@ func (e *StreamOpen) apply(s *State) {
 		return
 	}
 	if !slices.Contains(st.Consumers, e.Proc) {
-		before := st.credit()
-		st.Consumers = append(st.Consumers, e.Proc)
-		st.grant(before)
+		st.setConsumers(append(st.Consumers, e.Proc))
 	}
 	for o := range st.items(st.Taken, st.Produced) {
 		if !st.Fixed && o.Value.Kind != msg.None {
@@ -219,9 +217,16 @@ func (s *State) forgetConsumer(proc model.ProcID) {
 	}
 	slices.SortFunc(read, func(a, b *stream) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	for _, st := range read {
-		before := st.credit()
-		st.Consumers = without(st.Consumers, proc)
-		st.grant(before)
+		st.setConsumers(without(st.Consumers, proc))
+	}
+}
+
+// setConsumers replaces the consumers, and reports if a producer has thereby lost its last reader or got one again.
+func (st *stream) setConsumers(procs []model.ProcID) {
+	before := st.credit()
+	st.Consumers = procs
+	if st.credit().NoReader != before.NoReader && st.task != nil {
+		st.job.emit(ReadersChanged{st.task})
 	}
 }
 

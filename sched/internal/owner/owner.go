@@ -265,6 +265,10 @@ func (o *Owner) act(result job.Result) {
 		if cl := placedClass(r.Task); cl != nil {
 			cl.ItemAwaited(&o.task(r.Task).Ticket)
 		}
+	case job.ReadersChanged:
+		if credit, runs := r.Task.Credit(); runs && r.Task.At != "" {
+			o.act(&job.Credit{Peer: r.Task.At, CreditTask: credit})
+		}
 	case *job.Credit:
 		if r.Peer == o.g.cfg.Self {
 			o.here.Credit(&r.CreditTask)
