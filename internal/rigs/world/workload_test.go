@@ -198,6 +198,7 @@ func TestHardWorkloadsKeepUpWithAPlainQueue(t *testing.T) {
 		"a prefetch takes nine times the estimate":     DrawWorkload(1799620006987, AllTraits),
 		"a long prefetch ends at a busy peer":          DrawWorkload(1799620017016, AllTraits),
 		"many calls block while a child's retry waits": DrawWorkload(1799620018429, AllTraits),
+		"many transfers are dropped together":          DrawWorkload(1799630006363, AllTraits),
 		"a last attempt is lost with its peer":         DrawWorkload(1799600003191, AllTraits),
 		"a healthy peer fails ten calls in a row":      DrawWorkload(1799610011783, AllTraits),
 		"three readers of large inputs fail in a row":  DrawWorkload(1799546374267, AllTraits),

@@ -30,19 +30,20 @@ const (
 
 // traffic is one direction of a peer's network interface.
 type traffic struct {
-	// queued is the size of the transfers under way. There have been some ever since busySince, and done
-	// bytes have arrived in that time.
-	queued, done uint64
-	busySince    time.Time
+	// queued is the size of the transfers under way. There have been some ever since busySince. Of the bytes
+	// that were begun in that time, done have arrived.
+	queued, begun, done uint64
+	busySince           time.Time
 	// rate is what was measured in bytes a second, or 0.
 	rate float64
 }
 
 func (t *traffic) add(now time.Time, bytes uint64) {
 	if t.queued == 0 {
-		t.busySince, t.done = now, 0
+		t.busySince, t.begun, t.done = now, 0, 0
 	}
 	t.queued += bytes
+	t.begun += bytes
 }
 
 // throughput is the rate since the interface became busy, or 0 if too little has passed to tell.
@@ -247,9 +248,9 @@ func (pl *Placer) Dropped(peer string, id model.ObjectID) {
 		return
 	}
 	// On a slow link the task may run at the holder, and the object be freed, before any transfer ends. The
-	// rate is then below what would have ended it in time, and is taken to be half of that.
-	bytes := max(tr.from.out.queued+tr.from.out.done, tr.to.in.queued+tr.to.in.done)
-	most := measuredRate(bytes, pl.step.Now.Sub(tr.began))
+	// rate is then below what would have ended it in time, and is taken to be half of that. Transfers that were
+	// dropped before this one have shared the link too.
+	most := measuredRate(max(tr.from.out.begun, tr.to.in.begun), pl.step.Now.Sub(tr.began))
 	if tr.measured && most > 0 && most < pl.rate(tr.from, tr.to) {
 		pl.setRate(tr.to, tr.from, most/2)
 		pl.usualRate = cmp.Or(pl.usualRate, most/2)
