@@ -55,9 +55,6 @@ var (
 	excuseScriptOnLaptop = admit("a script runs on a transient peer", "learn/jobs.md",
 		"The program runs on a `--transient` peer only if no permanent peer can run it.")
 
-	excuseTaskRunsTwice = admit("a task without retries runs twice", "reference/failures.md",
-		"A task that had just started may then run twice, even without retries, but only one result is used.")
-
 	excuseForeignCallFails = admit("a call of another job's actor fails", "learn/named-actors.md",
 		"if the actor's job stays unreachable, or if the proxy is lost together with the owner of the caller's job.")
 

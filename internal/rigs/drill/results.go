@@ -18,7 +18,7 @@ func (r *run) checkResults(want map[string][]note) {
 		r.checkUse(name, want[name])
 	}
 	ran := len(r.program.Journal.read(noteRan))
-	if ran > rounds*len(r.copies()) && !r.excused(excuseTaskRunsTwice, r.lost(r.owner) || r.lostVoters()) {
+	if ran > rounds*len(r.copies()) {
 		r.t.Errorf("%s: %d tasks without retries ran %d times", invariantSilence, rounds, ran)
 	}
 }

@@ -97,8 +97,6 @@ type chatter struct {
 	w        *World
 	j        *Job
 	harmless bool
-	// tasksMayRepeat says that the job has lost an owner that was not replaceable: see rule 4 of failures.md.
-	tasksMayRepeat bool
 
 	actors    []model.TaskID
 	unordered []bool

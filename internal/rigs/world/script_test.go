@@ -56,7 +56,7 @@ func (s *script) begin() {
 		c.body(s)
 		return
 	}
-	if c.runs > 1 && c.outcome != retriedError && (c.actor >= 0 || !ch.tasksMayRepeat) {
+	if c.runs > 1 && c.outcome != retriedError {
 		ch.w.Fail("invariant 14: call %s has no retries, and runs twice", show(c.id))
 	}
 	for _, dep := range c.deps {

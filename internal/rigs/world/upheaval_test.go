@@ -31,9 +31,6 @@ func (ch *chatter) runUntilBusy(d *plan) {
 // upset does one of the things to an owner after which another may take its place.
 func (ch *chatter) upset(d *plan, owner *Peer) {
 	w, lasts := ch.w, d.time(time.Second, 90*time.Second)
-	for _, log := range owner.core.Logs() {
-		ch.tasksMayRepeat = ch.tasksMayRepeat || len(log.Voters) < 2
-	}
 	handOver := func() {
 		for _, log := range owner.core.Logs() {
 			if len(log.Successors) > 0 {

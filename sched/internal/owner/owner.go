@@ -352,6 +352,9 @@ func (o *Owner) endsWithOwner(peer string) bool {
 	return peer == o.g.cfg.Self && !o.g.cfg.Transient && !o.Mode().AllLasts() && !o.isReplaceable()
 }
 
+// isReplaceable reports whether the followers would elect another owner as soon as this one is suspect.
+func (o *Owner) isReplaceable() bool { return o.Mode().HasLog() && o.log.IsReplaceable() }
+
 // peerOf returns the peer at which a process is attached, or this peer if that is not known.
 func (o *Owner) peerOf(id model.ProcID) string {
 	if p := o.State.Proc(id); p != nil && p.Peer != "" {

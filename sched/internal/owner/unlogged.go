@@ -7,15 +7,17 @@ import (
 	"github.com/raygo/raygo/internal/msg"
 )
 
-// An owner sends tasks off without waiting for its log, so the next owner may start one again. A replaceable owner
-// can be deposed in a short outage, which must change no result. So it tells executors to hold a task that must not
-// run twice, until the log has the award.
+// An owner sends tasks off without waiting for its log, so the next owner may start one again. If a task must not run
+// twice, the owner therefore tells the executor to hold it until the log has the award.
 
 // maxProceed keeps a msg.Proceed within one frame.
 const maxProceed = 4096
 
-// isReplaceable reports whether the followers would elect another owner as soon as this one is suspect.
-func (o *Owner) isReplaceable() bool { return o.Mode().HasLog() && o.log.IsReplaceable() }
+// outlastsOwner reports whether a later owner of the job would go on with a task.
+func (t *task) outlastsOwner() bool {
+	mode := t.class.o.Mode()
+	return mode.HasLog() && (t.state.Lasts || !mode.EndsWithOwner())
+}
 
 // mustRunOnce reports whether a second attempt that the job does not know of would break a promise.
 func mustRunOnce(opts *model.Options) bool {
@@ -26,7 +28,7 @@ func mustRunOnce(opts *model.Options) bool {
 // need neither, since they leave only after their commit.
 func (t *task) holdUntilLogged(a *msg.Assigned) {
 	o, peer := t.class.o, t.state.At
-	if t.call != nil || !o.isReplaceable() || !mustRunOnce(&t.class.state.Options) {
+	if t.call != nil || !t.outlastsOwner() || !mustRunOnce(&t.class.state.Options) {
 		return
 	}
 	a.Unlogged = true
