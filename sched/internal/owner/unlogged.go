@@ -13,10 +13,19 @@ import (
 // maxProceed keeps a msg.Proceed within one frame.
 const maxProceed = 4096
 
-// outlastsOwner reports whether a later owner of the job would go on with a task.
-func (t *task) outlastsOwner() bool {
-	mode := t.class.o.Mode()
-	return mode.HasLog() && (t.state.Lasts || !mode.EndsWithOwner())
+// awaitsLog reports whether a later owner of the job could start a task again that must not run twice.
+func (t *task) awaitsLog() bool {
+	o, opts := t.class.o, &t.class.state.Options
+	switch mode := o.Mode(); {
+	case !mode.HasLog():
+		return false
+	case t.state.Lasts, !mode.EndsWithOwner():
+		return mustRunOnce(opts)
+	}
+	// The next owner cancels the tasks that its log has. But other peers send it the calls that the log lacks, and it
+	// takes those for new.
+	submitter := o.State.Proc(t.state.ID.Proc())
+	return opts.MaxRetries == 0 && (submitter == nil || submitter.Peer != o.g.cfg.Self)
 }
 
 // mustRunOnce reports whether a second attempt that the job does not know of would break a promise.
@@ -28,7 +37,7 @@ func mustRunOnce(opts *model.Options) bool {
 // need neither, since they leave only after their commit.
 func (t *task) holdUntilLogged(a *msg.Assigned) {
 	o, peer := t.class.o, t.state.At
-	if t.call != nil || !t.outlastsOwner() || !mustRunOnce(&t.class.state.Options) {
+	if t.call != nil || !t.awaitsLog() {
 		return
 	}
 	a.Unlogged = true
