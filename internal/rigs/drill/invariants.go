@@ -129,7 +129,11 @@ func (r *run) checkScript() {
 		row, err = r.jobRow()
 		return row.State == ipc.JobFinished || row.ProgramState == ipc.JobFinished
 	})
-	isForgotten := err != nil && len(r.struck(stops)) > 0 // A simulated peer keeps no history on disk.
+	// A simulated peer keeps no history on disk. So the job is in no list, or only in that of a laptop that was off.
+	stopped := r.struck(stops)
+	isOnlyAtLaptop := err == nil && row.State == ipc.JobUnknown && r.kinds[r.nameOf(row.PeerID)] != Server &&
+		slices.Contains(stopped, r.nameOf(row.PeerID))
+	isForgotten := err != nil && len(stopped) > 0 || isOnlyAtLaptop && slices.Contains(stopped, r.programAt)
 	if !finished && !isForgotten {
 		r.t.Errorf("%s: the script has ended well, but its job is %s (%s, %v)",
 			r.invariant(), row.State, row.Reason, err)

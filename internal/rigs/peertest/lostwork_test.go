@@ -4,6 +4,7 @@ package peertest_test
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -97,4 +98,28 @@ func TestAFailureThatWasPassedOnNamesItsCause(t *testing.T) {
 	p.Drain()
 	p.Start()
 	check()
+}
+
+func TestAFollowerDropsTheLogOfAJobWhoseEndIsOnlyInTheOwnersHistory(t *testing.T) {
+	t.Parallel()
+	c := peertest.Cluster(t, 2)
+	owner, follower := c.Peer(0), c.Peer(1)
+	_, s := owner.Session(t, raygo.Detached())
+	job := s.JobID()
+	copies := func() int {
+		files, err := filepath.Glob(filepath.Join(c.Dir(), "*", "detached", job+".log"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(files)
+	}
+	owner.FollowedOwner(job, 1)
+	peertest.Eventually(t, "both have the log", func() bool { return copies() == 2 })
+	follower.Kill()
+	owner.Ask(&ipc.Query{Op: ipc.QueryCancel, ID: job}, &ipc.CancelReport{})
+	peertest.Eventually(t, "the owner deletes its log", func() bool { return copies() == 1 })
+	owner.Drain()
+	owner.Start()
+	follower.Start()
+	peertest.Eventually(t, "the follower deletes its log", func() bool { return copies() == 0 })
 }

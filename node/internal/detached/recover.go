@@ -25,7 +25,8 @@ import (
 // recoverEvery is how often the waiting logs are looked at.
 const recoverEvery = time.Second
 
-// Run continues the jobs that wait for peers which will not come back, until ctx ends.
+// Run continues the jobs that wait for peers which will not come back, and drops the logs of those that have ended,
+// until ctx ends.
 func (k *Keeper) Run(ctx context.Context) error {
 	var before map[model.JobID]clearedPeers
 	for beat.Sleep(ctx, recoverEvery) {
@@ -41,8 +42,27 @@ func (k *Keeper) Run(ctx context.Context) error {
 			}
 		}
 		before = now
+		k.dropEndedLogs(ctx)
 	}
 	return nil
+}
+
+// dropEndedLogs drops the copies of jobs that ended while this peer was away. A log waits for a linked peer if that
+// has no copy and cannot say why, as after a restart. Its history still can.
+func (k *Keeper) dropEndedLogs(ctx context.Context) {
+	k.Loop.Lock()
+	logs := k.Loop.Core().Logs()
+	k.Loop.Unlock()
+	for _, l := range logs {
+		if len(l.WaitsFor) == 0 || k.Mesh == nil {
+			continue
+		}
+		voters := slices.DeleteFunc(k.linkedPeers(), func(p string) bool { return !slices.Contains(l.WaitsFor, p) })
+		saysEnded := func(a showReply) bool { return remotes.FailedWith(a.err, model.CodeJobEnded) }
+		if slices.ContainsFunc(k.askToShow(ctx, voters, &wire.ShowAsk{Job: l.Job, CopyOnly: true}), saysEnded) {
+			k.Loop.Do(&msg.Recover{Job: l.Job, Outdated: true})
+		}
+	}
 }
 
 // clearedPeers has the peers whose last answer was that they have no newer copy of a log. Their silence holds nothing
